@@ -32,10 +32,7 @@ export function sameAddress(a: HostAndPort, b: HostAndPort): boolean {
   return a.host === b.host && a.port === b.port;
 }
 
-/**
- * Turns an address map into a function.
- * @throws TypeError when the table has a value that is not `host:port`
- */
+/** @throws TypeError when the table has a value that is not `host:port` */
 export function addressTranslation(map: AddressMap | undefined): (announced: HostAndPort) => HostAndPort {
   if (map === undefined) return (announced) => announced;
   if (typeof map === 'function') return (announced) => map(announced) ?? announced;

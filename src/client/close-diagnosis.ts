@@ -68,7 +68,6 @@ export abstract class ExplainingHandler implements ConnectionHandler {
   ): void;
 }
 
-/** A copy of the network with another `connect` function. */
 export function withConnect(network: Network, connect: Network['connect']): Network {
   return {
     connect,

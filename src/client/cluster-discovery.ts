@@ -64,10 +64,9 @@ export interface ClusterMaster extends ResolvedMaster {
   readonly id: string;
 }
 
-/** A master that the discovery watches. */
 interface Watched {
   master: ClusterMaster;
-  /** The watch on the master's connection; null until the master is verified. */
+  /** Null until the master is verified. */
   watch: MasterWatch | null;
   check: ClientConnection | null;
 }
@@ -91,10 +90,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   private readonly subscriptions: FailoverSubscriptions;
   /** The watched masters by node id. */
   private readonly watched = new Map<string, Watched>();
-  /**
-   * For each slot, the id of the verified master that the last `master` event reported; null when there is no such
-   * master.
-   */
+  /** For each slot, the id of the verified master that the last `master` event reported, or null. */
   private readonly reportedOwners = new Array<string | null>(SLOT_COUNT).fill(null);
   /** For each slot, the last verified master, even if it was lost since. */
   private readonly lastMasters = new Array<ClusterMaster | null>(SLOT_COUNT).fill(null);
@@ -281,7 +277,6 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     this.watched.clear();
   }
 
-  /** Adjusts the watched masters to the slot map. */
   private reconcile(): void {
     const owners = this.map.owners();
     for (const [id, watched] of this.watched) {
@@ -334,7 +329,6 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     });
   }
 
-  /** Emits `master` when a verified master has gained slots. */
   private emitGained(master: ClusterMaster): void {
     let isFirst = true;
     let previous: ClusterMaster | null = null;

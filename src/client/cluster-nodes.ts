@@ -10,7 +10,7 @@ import type { HostAndPort } from './address.js';
 /** One node in another node's view of the cluster. */
 export interface NodeView {
   readonly id: string;
-  /** The node's address; null when the node that replies does not know it. */
+  /** Null when the node that replies does not know the address. */
   readonly address: HostAndPort | null;
   /** The port of the cluster bus; zero when it is missing. */
   readonly busPort: number;
@@ -37,7 +37,6 @@ export interface SlotRange {
   readonly last: number;
 }
 
-/** An address with the port of the cluster bus. */
 export interface NodeAddress extends HostAndPort {
   /** The port of the cluster bus; zero when it is missing. */
   readonly busPort: number;
@@ -54,12 +53,11 @@ export function reachesMajority(views: readonly NodeView[]): boolean {
   return owners.length === 0 || 2 * owners.filter(isSuspected).length < owners.length;
 }
 
-/** Parses all nodes in the order of the reply. Lines in another format are left out. */
+/** Keeps the order of the reply. Lines in another format are left out. */
 export function parseClusterNodes(text: string): NodeView[] {
   return text.split('\n').flatMap((line) => parseNodeLine(line) ?? []);
 }
 
-/** Parses one line of the reply. Returns null for a line in another format. */
 export function parseNodeLine(line: string): NodeView | null {
   const [id, addressText, flagText, masterId, , , configEpoch, linkState, ...slotFields] = line.split(' ');
   if (id === undefined || addressText === undefined || flagText === undefined || linkState === undefined)

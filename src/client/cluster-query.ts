@@ -20,7 +20,7 @@ export class ClusterQuery {
     this.connection = new ReusableConnection(platform, address, credentials, timeoutMs);
   }
 
-  /** Sends the query. Calls back exactly once, with the error or with the node's view. */
+  /** Calls back exactly once. */
   query(callback: (response: Error | readonly NodeView[]) => void): void {
     this.connection
       .open()

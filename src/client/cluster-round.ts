@@ -19,14 +19,14 @@ const NODES_PER_ROUND = 3;
 const MAX_SUSPECTED_NODES = 8;
 
 export interface ClusterRoundContext {
-  /** The nodes in the order in which to ask them. */
+  /** In the order in which to query them. */
   readonly nodes: readonly HostAndPort[];
   readonly timers: Timers;
   /** The timeout for a node, unless only a minority has responded. */
   readonly timeoutMs: number;
   readonly toReachable: (announced: HostAndPort) => HostAndPort;
   queryNode(node: HostAndPort, callback: (response: Error | readonly NodeView[]) => void): void;
-  /** Called for each answer as it arrives. */
+  /** Called for each response as it arrives. */
   onResponse(node: HostAndPort, views: readonly NodeView[]): void;
   onRefusal(refusal: Refusal): void;
   /** Called once. The refusals are in the order of arrival. */
@@ -44,7 +44,7 @@ export class ClusterRound {
   private readonly candidates: Map<string, HostAndPort>;
   private readonly queries = new Map<string, Query>();
   private readonly refusals: Refusal[] = [];
-  /** The ids of the nodes that have answered, and of those among them that reach most masters. */
+  /** The ids of the nodes that have responded, and of those among them that reach most masters. */
   private readonly responders = new Set<string>();
   private readonly inMajority = new Set<string>();
   private hasQueriedSuspected = false;

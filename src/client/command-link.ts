@@ -28,7 +28,6 @@ export interface CommandLinkOwner {
 }
 
 export interface CommandLinkOptions {
-  /** The local address to connect from. */
   readonly sourceAddress?: string;
   /** See `ConnectOptions`. */
   readonly writesDirectly?: boolean;
@@ -56,7 +55,6 @@ export class CommandLink {
     this.connection = network.connect(address, options, this.handler());
   }
 
-  /** True while the connection is established. */
   get connected(): boolean {
     return this.state === 'connected';
   }
@@ -70,12 +68,11 @@ export class CommandLink {
     return this.state === 'connecting' && this.connection.isTls && this.connection.remoteAddress !== '';
   }
 
-  /** The number of commands without a reply. */
   get pendingCount(): number {
     return this.pending.length;
   }
 
-  /** The local address of the connection; empty until connected. */
+  /** Empty until connected. */
   get localAddress(): string {
     return this.connection.localAddress;
   }
@@ -120,7 +117,7 @@ export class CommandLink {
       this.connection.write(Buffer.concat(this.unsent.splice(0)));
   }
 
-  /** Closes the connection immediately. The link makes no further calls to its owner. */
+  /** The link makes no further calls to its owner. */
   close(): void {
     if (this.state === 'closed') return;
     this.state = 'closed';

@@ -25,10 +25,7 @@ export class ConfirmedServers {
     for (const oldest of addresses) if (addresses.size > MAX_SERVERS) addresses.delete(oldest);
   }
 
-  /**
-   * Confirms the servers that a reply names.
-   * @param reply the reply to ROLE from a confirmed server
-   */
+  /** @param reply the reply to ROLE from a confirmed server */
   addNamedBy(reply: Reply): void {
     const report = readRole(reply);
     if (report === null) return;

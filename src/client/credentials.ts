@@ -3,7 +3,7 @@ import { bytesFromText } from '../base/resp/ascii.js';
 import { OBSERVER_NAME } from '../base/resp/well-known-names.js';
 import type { OptionReader } from './options.js';
 
-/** Text, or a function that gives the present password. The function is called for each new connection. */
+/** Text, or a function that returns the current password. The function is called for each new connection. */
 export type Password = string | (() => string | undefined);
 
 /** A login as byte strings. The passwords must be read again for each connection. */
@@ -28,7 +28,7 @@ export const passwordOption: OptionReader<Password> = {
     typeof given === 'string' || typeof given === 'function' ? (given as Password) : undefined,
 };
 
-/** Converts text to credentials in UTF-8. */
+/** The text is encoded as UTF-8. */
 export function credentialsFromText(
   username: string | undefined,
   password: Password | undefined,
@@ -56,10 +56,7 @@ export function credentialsFromText(
   };
 }
 
-/**
- * The first command of a connection; null if it needs none. A monitoring client names itself in it, because a full server decides at that
- * command whom to admit.
- */
+/** Null if no login is needed. A monitoring client names itself here, because a full server decides at this command whom to admit. */
 export function loginCommand(
   { username, clientName }: Credentials,
   password: string | undefined,
@@ -72,15 +69,12 @@ export function loginCommand(
   return username === undefined ? ['AUTH', password] : ['AUTH', username, password];
 }
 
-/** The same login with further fields. A spread would evaluate the password getters, and so freeze them. */
+/** A spread would evaluate the password getters, and so freeze them. */
 export function loginWith(credentials: Credentials, further: Credentials): Credentials {
   return Object.defineProperties<Credentials>({ ...further }, Object.getOwnPropertyDescriptors(credentials));
 }
 
-/**
- * The same login with a client name.
- * @param name as text
- */
+/** @param name as text */
 export function namedLogin(credentials: Credentials, name: string | undefined): Credentials {
   return name === undefined ? credentials : loginWith(credentials, { clientName: bytesFromText(name) });
 }

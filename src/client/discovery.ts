@@ -45,7 +45,6 @@ export interface DiscoveryOptions {
   readonly clientName?: string;
 }
 
-/** Validates and converts the options. */
 export const DISCOVERY_OPTIONS: OptionReaders<DiscoveryOptions> = {
   addressMap: {
     expected: 'a table or a function',
@@ -134,7 +133,6 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
 > {
   protected readonly pollIntervalMs: number;
   protected readonly retryDelayMs: number;
-  /** Translates an announced address to one that this client can reach. */
   protected readonly toReachable: (announced: HostAndPort) => HostAndPort;
   /** The callers that wait for the end of the current round. */
   protected readonly waiters = new Waiters<Answer>();
@@ -196,7 +194,6 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
   // The parts that differ between the two discoveries
 
   protected abstract newRound(): Round;
-  /** The connections to the watched masters. */
   protected abstract masterWatches(): Iterable<MasterWatch>;
   /** Whether further rounds are needed. */
   protected abstract isMasterMissing(): boolean;
@@ -209,7 +206,7 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
 
   // Rounds of queries
 
-  /** Starts a round, unless one is in progress. */
+  /** Does nothing while a round is in progress. */
   protected startRound(): void {
     if (this.round === null) this.restartRound();
   }
@@ -270,7 +267,6 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
     );
   }
 
-  /** Called with each reply to ROLE. */
   protected onRole(_reply: Reply): void {}
 
   /**

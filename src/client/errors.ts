@@ -41,7 +41,7 @@ export class ClientError extends Error {
   }
 }
 
-/** The text of an error for log lines and messages. Never empty, even if the server's error reply was. */
+/** Never empty, even if the server's error reply was. */
 export function reasonOf(error: Error): string {
   return error.message.trim() === '' ? `${error.name} without a text` : error.message;
 }

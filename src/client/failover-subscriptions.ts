@@ -25,13 +25,13 @@ export interface SubscriptionOptions {
   /** The name of the master to watch; null for the failovers of all masters. */
   readonly masterName: string | null;
   readonly credentialsAt: (server: HostAndPort) => Credentials;
-  /** The channels to subscribe to. Default: those that announce a new master. */
+  /** Default: the channels that announce a new master. */
   readonly channels?: readonly string[];
   /** The number of servers to subscribe at. Default: two. */
   readonly count?: number;
   /** Timeout until the subscription is confirmed. */
   readonly timeoutMs: number;
-  /** The interval between pings; null for none. */
+  /** Null for no pings. */
   readonly pingIntervalMs: number | null;
   /** Delay before another server replaces one that failed. */
   readonly retryDelayMs: number;

@@ -20,7 +20,6 @@ export function fieldsOfValue(value: string): InfoFields {
   return new Map(value.split(',').map((part) => part.split('=', 2) as [string, string]));
 }
 
-/** The numbers of keys by database. */
 export function keyCountsIn(info: InfoFields): Map<number, number> {
   const lines = [...info].filter(([name]) => /^db\d+$/.test(name));
   return new Map(
@@ -38,7 +37,7 @@ export interface KeyCounts {
   readonly persistent: number;
 }
 
-/** Sums the key counts of all databases. A malformed line counts as no keys. */
+/** A malformed line counts as no keys. */
 export function countKeys(info: InfoFields): KeyCounts {
   let [total, persistent] = [0, 0];
   for (const [name, value] of info) {

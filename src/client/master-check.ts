@@ -5,7 +5,6 @@ import type { Credentials } from './credentials.js';
 import { ClientError } from './errors.js';
 import { ReplyError, type Reply } from './reply.js';
 
-/** Returns null when the reply to ROLE is `master`, otherwise the error. */
 export function roleError(address: HostAndPort, reply: Reply): Error | null {
   if (reply instanceof ReplyError) return reply;
   const role = Array.isArray(reply) ? reply[0] : null;

@@ -86,14 +86,13 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   /** The master's name as bytes, as in the sentinels' replies. */
   private readonly masterName: string;
 
-  /** The current verified master; null when there is none. */
   private current: { readonly master: ResolvedMaster; readonly watch: MasterWatch } | null = null;
   /** The last verified master, even if it was lost since. */
   private lastMaster: ResolvedMaster | null = null;
   private readonly newest: NewestConfiguration;
   /** The servers that may get the password; null if there is no password for the servers. */
   private readonly confirmed: ConfirmedServers | null;
-  /** The master in the hint that has started the present round, and the last sentinel that has repeated that hint. */
+  /** The master in the hint that has started the current round, and the last sentinel that has repeated that hint. */
   private hint: { readonly master: HostAndPort; repeatedBy: HostAndPort | null } | null = null;
 
   constructor(options: WithAddressList<MasterDiscoveryOptions, 'sentinels'>);
@@ -287,7 +286,6 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     this.retryWhileMissing();
   }
 
-  /** Ends the use of the current master, if there is one. */
   private dropMaster(reason: Error): void {
     if (this.current === null) return;
     const { master, watch } = this.current;

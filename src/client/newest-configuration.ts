@@ -23,7 +23,7 @@ export interface Majority<Report> {
 }
 
 export interface RoundFacts {
-  /** The number of sentinels that the client asks. */
+  /** The number of sentinels that the client queries. */
   readonly listedCount: number;
   readonly hasMaster: boolean;
   /** Whether a sentinel with the newest configuration has named the master in use. */
@@ -50,7 +50,6 @@ export class NewestConfiguration {
     return response.configEpoch > this.epoch && this.rejectionReason(response) === null;
   }
 
-  /** Why a response is rejected; null if it is acceptable. */
   rejectionReason({ id, master, configEpoch }: SentinelResponse): string | null {
     const { newest, abandoned } = this;
     if (newest === null) return null;
@@ -61,14 +60,14 @@ export class NewestConfiguration {
     return isLeftOver ? `${claim}, from before the other sentinels were recreated` : null;
   }
 
-  /** Accepts a response that has no rejection reason. */
+  /** The response must have no rejection reason. */
   accept(response: SentinelResponse): void {
     this.newest = response;
     this.group = new Map(response.groupIds.map((id) => [id, this.group.get(id) ?? 0]));
     this.group.set(response.id, response.configEpoch);
   }
 
-  /** Looks for a majority among all outdated answers of a round. */
+  /** Looks for a majority among all outdated responses of a round. */
   findMajority<Report extends { readonly response: SentinelResponse }>(
     outdated: readonly Report[],
     facts: RoundFacts,
@@ -86,7 +85,7 @@ export class NewestConfiguration {
     return { reports, isAccepted: isHarmless || this.hasLasted(configurationKey(response)) };
   }
 
-  /** Goes on with the configuration of an accepted majority. */
+  /** Continues with the configuration of an accepted majority. */
   restartWith(responses: readonly SentinelResponse[]): void {
     const epoch = Math.max(this.newest?.configEpoch ?? 0, this.abandoned?.epoch ?? 0);
     this.abandoned = { epoch, ids: new Set(this.group.keys()) };
@@ -100,10 +99,7 @@ export class NewestConfiguration {
     this.waiting = null;
   }
 
-  /**
-   * Whether a sentinel was set up from scratch. It keeps its id and its epoch in its file, so only an operator can change the id or lower
-   * the epoch.
-   */
+  /** A sentinel keeps its id and its epoch in its file, so only an operator can change the id or lower the epoch. */
   private isRecreated({ id, configEpoch }: SentinelResponse): boolean {
     return configEpoch < (this.group.get(id) ?? Infinity);
   }

@@ -13,7 +13,7 @@ export class NodeList {
     this.configured = new Set(this.nodes.keys());
   }
 
-  /** A copy of the list in asking order. */
+  /** Returns a copy. */
   inOrder(): readonly HostAndPort[] {
     return [...this.nodes.values()];
   }
@@ -23,7 +23,7 @@ export class NodeList {
     if (this.nodes.delete(key)) this.nodes.set(key, address);
   }
 
-  /** Updates the list with the addresses of all nodes in an answer. */
+  /** @param reported the addresses of all nodes in one response */
   learn(reported: readonly HostAndPort[]): void {
     const keys = new Set(reported.map(formatAddress));
     for (const key of this.nodes.keys()) {

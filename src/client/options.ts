@@ -8,11 +8,10 @@ import { parseAddress, type HostAndPort } from './address.js';
 
 const SHOWN_ELEMENTS = 5;
 
-/** Validates and converts the value of one option. */
 export interface OptionReader<Value> {
   /** A description of valid values, for the error. */
   readonly expected: string;
-  /** Returns the converted value; undefined when it is invalid. */
+  /** Returns undefined for an invalid value. */
   read(given: unknown): Value | undefined;
 }
 
@@ -113,7 +112,7 @@ function numberFrom(given: unknown): number {
   return typeof given === 'number' ? given : NaN;
 }
 
-/** Describes an invalid value for an error message. Objects and URLs are not shown, because they may contain a password. */
+/** Objects and URLs are not shown, because they may contain a password. */
 function describeValue(value: unknown): string {
   if (typeof value === 'string') return /@|:\/\//.test(value) ? 'a URL' : `'${value}'`;
   if (Array.isArray(value)) {

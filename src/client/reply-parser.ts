@@ -41,10 +41,7 @@ export class ReplyParser {
     });
   }
 
-  /**
-   * Parses the bytes just received.
-   * @returns the replies that they complete, in order, and the error after which parsing cannot continue
-   */
+  /** @returns the replies that the chunk completes, in order, and the error after which parsing cannot continue */
   feed(chunk: Buffer): { readonly replies: readonly Reply[]; readonly error: ClientError | null } {
     // The library keeps an incomplete reply here. A line with `+` inside a longer reply is not a status reply.
     if (this.parser.buffer === null && this.fatal === null) {

@@ -28,7 +28,6 @@ export function printableData(bytes: string): string {
   return printable(shown.replace(/[\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`));
 }
 
-/** The lines of a text, each one printable. */
 export function printableLines(bytes: string): string[] {
   const lines = bytes.split(bytes.includes('\r\n') ? '\r\n' : '\n');
   return UNUSUAL_IN_LINES.test(bytes) ? lines.map(printable) : lines;
@@ -46,13 +45,11 @@ export function fieldsOfMap(reply: Reply): Fields {
   return new Map([...(fieldsOf(reply) ?? [])].map(([name, value]) => [printable(name), printable(value)]));
 }
 
-/** A field as a number; null if it is missing or is no number. */
 export function numberIn(fields: Fields | null | undefined, name: string): number | null {
   const text = fields?.get(name);
   return text !== undefined && text !== '' && Number.isFinite(Number(text)) ? Number(text) : null;
 }
 
-/** `host:port` from two fields. */
 export function addressIn(fields: Fields, host = 'ip', port = 'port'): string {
   return formatAddress({ host: fields.get(host) ?? '', port: numberIn(fields, port) ?? 0 });
 }

@@ -9,11 +9,10 @@ import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 export interface ListedSentinel {
   readonly address: HostAndPort;
   readonly isConfigured: boolean;
-  /** Known after the sentinel's first answer, or from another sentinel's report. */
+  /** Known after the sentinel's first response, or from another sentinel's report. */
   runId: string | null;
 }
 
-/** A sentinel that another sentinel reported. */
 export interface ReportedSentinel {
   readonly address: HostAndPort;
   readonly runId: string;
@@ -30,7 +29,7 @@ export class SentinelList {
     this.entries = [...unique.values()].map((address) => ({ address, isConfigured: true, runId: null }));
   }
 
-  /** A copy of the list in asking order. */
+  /** Returns a copy. */
   inOrder(): readonly ListedSentinel[] {
     return [...this.entries];
   }
@@ -40,10 +39,7 @@ export class SentinelList {
     if (rest.length < this.entries.length) this.entries = [sentinel, ...rest];
   }
 
-  /**
-   * Updates the list with an answer: the sentinel that answered, and the others that it reported. A sentinel with two
-   * addresses (a name and a number, or inside and outside of a NAT) is listed once, with the configured address.
-   */
+  /** A sentinel with two addresses (a name and a number, or inside and outside of a NAT) is listed once, with the configured address. */
   learn(responder: ListedSentinel, runId: string | null, reported: readonly ReportedSentinel[]): void {
     responder.runId = runId;
     const kept = this.entries.filter(

@@ -14,7 +14,7 @@ export class SentinelLogins {
     private readonly serverLogin: Credentials,
   ) {}
 
-  /** The login for a sentinel. It must be read again for each connection. */
+  /** The login must be read again for each connection. */
   at(address: HostAndPort): Credentials {
     const { sentinelLogin, isGuarded } = this;
     if (!isGuarded()) return sentinelLogin;

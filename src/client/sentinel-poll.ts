@@ -20,7 +20,6 @@ export interface SentinelPollContext {
   /** The servers that may be contacted; null if any may. */
   readonly confirmed: ConfirmedServers | null;
   queryOf(sentinel: ListedSentinel): SentinelQuery;
-  /** Translates an announced address to one that this client can reach. */
   readonly toReachable: (announced: HostAndPort) => HostAndPort;
 }
 
@@ -67,7 +66,7 @@ export class SentinelPoll {
     return this.queried.some(({ response }) => response !== null);
   }
 
-  /** The queries under way. A sentinel that has answered at another address is not awaited. */
+  /** The queries in flight. A sentinel that has responded at another address is not awaited. */
   get awaited(): SentinelQuery[] {
     const ids = new Set(this.reports.map(({ response }) => response.runId));
     const open = this.queried.filter(
@@ -77,10 +76,7 @@ export class SentinelPoll {
     return [...open.map(({ query }) => query), ...this.owingReplicas];
   }
 
-  /**
-   * Whether a majority has responded. A failover needs the votes of a majority, so every majority includes a sentinel from the side that
-   * has failed over.
-   */
+  /** A failover needs the votes of a majority, so every majority includes a sentinel from the side that has failed over. */
   get hasMajority(): boolean {
     const { reports } = this;
     const count = new Set(reports.map(({ response }) => response.id)).size;
@@ -95,7 +91,7 @@ export class SentinelPoll {
     for (const sentinel of this.context.list.inOrder()) this.querySentinel(sentinel);
   }
 
-  /** Sends no further queries. Those under way go on, so that a slow sentinel is heard. */
+  /** Sends no further queries. Those in flight continue, so that a slow sentinel's response is still used. */
   close(): void {
     this.isOpen = false;
   }
@@ -118,10 +114,7 @@ export class SentinelPoll {
     });
   }
 
-  /**
-   * Admits discovered sentinels if most of them agree. No response was admitted, so the configured sentinels are gone and the group has
-   * moved.
-   */
+  /** Admits discovered sentinels if most agree. No response was admitted, so the configured ones are gone and the group has moved. */
   admitAgreeing(): void {
     const responded = this.queried.filter(({ response }) => response !== null);
     for (const { response } of reportsOf(responded)) {

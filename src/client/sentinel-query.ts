@@ -18,7 +18,7 @@ export interface SentinelResponse {
   /** The announced address, before translation by an address map. */
   readonly master: HostAndPort;
   readonly configEpoch: number;
-  /** The sentinel's run id; null before Redis 6.2. */
+  /** Null before Redis 6.2. */
   readonly runId: string | null;
   /** The run id, or the address for lack of one. */
   readonly id: string;
@@ -47,7 +47,7 @@ export class SentinelQuery {
     this.connection = new ReusableConnection(platform, address, credentials, timeoutMs);
   }
 
-  /** Sends the query and calls back exactly once. */
+  /** Calls back exactly once. */
   query(masterName: string, callback: ResponseCallback): void {
     const connection = this.connection.open();
     const replies: Reply[] = [];

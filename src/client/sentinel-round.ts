@@ -25,15 +25,14 @@ export type RoundOutcome =
     }
   | { readonly kind: 'failed'; readonly refusals: readonly Refusal[] };
 
-/** The discovery's side of a round. */
 export interface SentinelRoundContext extends SentinelPollContext {
   readonly timers: Timers;
-  /** The round fails if no sentinel has answered in this time. */
+  /** The round fails if no sentinel has responded in this time. */
   readonly timeoutMs: number;
   /** Whether the discovery watches, and has had a master. */
   readonly isFollowing: boolean;
   readonly newest: NewestConfiguration;
-  /** Called for each answer with a greater epoch than all before, before its master is verified, and also after the round. */
+  /** Called for each response with a higher epoch than all before, before its master is verified, and also after the round. */
   onNewer(named: ResolvedMaster): void;
   /** Checks that a server is a master. The callback gets the connection, which is closed if there is an error. */
   check(
@@ -126,7 +125,7 @@ export class SentinelRound {
     else if (outdated.length === 0 && (context.isFollowing || this.isTimeoutOver)) this.fail();
   }
 
-  /** The answers with the greatest epoch. If an operator has made them differ, the master that most sentinels name is first. */
+  /** The responses with the highest epoch. If an operator has made them differ, the master that most sentinels name is first. */
   private currentReports(): Report[] {
     const current = this.poll.reports.filter(
       ({ response }) => this.context.newest.rejectionReason(response) === null,
@@ -205,7 +204,7 @@ export class SentinelRound {
     const { epoch } = context.newest;
     const connection = context.check(named.address, (error) => {
       if (this.check?.connection !== connection) return;
-      // The late answer of an earlier round may have superseded this master.
+      // A late response from an earlier round may have superseded this master.
       if (epoch !== context.newest.epoch) return this.advance();
       this.check = null;
       if (error === null) return succeed(connection);

@@ -14,7 +14,7 @@ export interface SlotOwner {
   readonly id: string;
   readonly address: HostAndPort;
   readonly configEpoch: number;
-  /** The master's slots in ascending order. */
+  /** In ascending order. */
   readonly slots: readonly SlotRange[];
   /** The last node that reported this owner. */
   readonly source: HostAndPort;
@@ -33,10 +33,7 @@ export class SlotMap {
   private readonly epochs = new Float64Array(SLOT_COUNT).fill(NO_EPOCH);
   private readonly known = new Map<string, KnownMaster>();
 
-  /**
-   * Merges one node's view into the map.
-   * @param source the node that was queried
-   */
+  /** @param source the node that was queried */
   merge(views: readonly NodeView[], source: HostAndPort): void {
     for (const view of views) {
       if (view.flags.has('myself')) this.release(view);
@@ -50,7 +47,7 @@ export class SlotMap {
       if (!listed.has(id) && !this.ownerIds.includes(id)) this.known.delete(id);
   }
 
-  /** The id of the owner; null when no node has claimed the slot. */
+  /** Null when no node has claimed the slot. */
   ownerOf(slot: number): string | null {
     return this.ownerIds[slot] ?? null;
   }
@@ -86,7 +83,7 @@ export class SlotMap {
     }
   }
 
-  /** Removes the slots that a node no longer claims in its own answer. */
+  /** Removes the slots that a node no longer claims in its own response. */
   private release(view: NodeView): void {
     const ownedSlots = new Uint8Array(SLOT_COUNT);
     if (view.masterId === null)

@@ -12,11 +12,8 @@ import { tlsNetwork, type TlsAdvice } from './tls-network.js';
 import { watchFiles, type ChangeLog } from './watched-files.js';
 
 export interface TlsFiles {
-  /** The file with the certificates of trusted CAs. */
   readonly caFile?: string;
-  /** A directory of CA certificates. */
   readonly caDirectory?: string;
-  /** The certificate of this client. */
   readonly certificateFile?: string;
   readonly keyFile?: string;
   /** The server name for SNI. */
@@ -145,7 +142,7 @@ function readIdentity(disk: Disk, { certificateFile, keyFile }: TlsFiles): TlsId
   return { certificate, privateKey: keyFile === undefined ? certificate : readFile(disk, keyFile) };
 }
 
-/** The certificates in a directory. Files of other kinds, and entries that cannot be read, are left out. */
+/** Files that are not certificates, and entries that cannot be read, are left out. */
 function readDirectory({ disk, tls }: Platform, directory: string): Buffer[] {
   let names: readonly string[];
   try {
@@ -172,7 +169,7 @@ function readDirectory({ disk, tls }: Platform, directory: string): Buffer[] {
   throw new TlsFileError(`--cacertdir: no file in ${directory} has a certificate in PEM form`);
 }
 
-/** The system's CA certificates. Empty if they are in none of the usual locations; the platform then uses its built-in ones. */
+/** Empty if the certificates are in none of the usual locations; the platform then uses its built-in ones. */
 function systemCaCertificates({ disk, processes }: Platform): Buffer[] {
   // OpenSSL, and so redis-cli, reads this variable.
   const paths = [processes.environment.SSL_CERT_FILE ?? [], SYSTEM_CA_PATHS].flat();

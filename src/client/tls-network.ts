@@ -10,7 +10,7 @@ import { speaksProtocol } from './tls-detection.js';
 export type TlsAdvice = Readonly<Partial<Record<TlsProblem, string>>>;
 
 interface TlsNetworkOptions {
-  /** The TLS settings, which are read again for each connection. */
+  /** Read again for each connection. */
   readonly settings: TlsClientSettings;
   readonly advice?: TlsAdvice;
   /** Whether to diagnose a slow handshake with one more connection. A Redis server without TLS never responds to a handshake. */

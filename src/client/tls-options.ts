@@ -103,7 +103,7 @@ const ADVICE: TlsAdvice = {
   'plain peer': 'Omit the option tls, or use the port on which the server speaks TLS',
 };
 
-/** The platform whose connections are TLS connections with these options; the same platform without them. */
+/** Returns the same platform if TLS is not requested. */
 export function withTls(platform: ClientPlatform, options: TlsOptions | boolean | undefined): ClientPlatform {
   if (options === undefined || options === false) return platform;
   const settings = settingsOf(options === true ? {} : options);

@@ -18,7 +18,7 @@ export class Waiters<T> {
     for (const { reject } of this.take()) reject(error);
   }
 
-  /** Removes and returns the current waiters. Later callers wait for the next result. */
+  /** Later callers wait for the next result. */
   private take() {
     const { waiting } = this;
     this.waiting = [];

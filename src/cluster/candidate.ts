@@ -56,12 +56,11 @@ export class Candidate {
 
   constructor(private readonly dependencies: CandidateDependencies) {}
 
-  /** Handles the vote request of another replica. */
   handleRival(rival: KnownNode, { currentEpoch }: MessageHeader): void {
     this.dependencies.placement.onRivalRequest(rival, currentEpoch);
   }
 
-  /** A vote for this replica. Only masters with slots may vote. */
+  /** Only masters with slots may vote. */
   handleVote(voter: KnownNode, header: MessageHeader): void {
     const { context, election, events } = this.dependencies;
     const { view } = context;
@@ -73,7 +72,7 @@ export class Candidate {
     events.publish({ kind: 'vote-received', master, voter: voter.id, candidate: view.myself.id, votedEpoch });
   }
 
-  /** Executes all election steps that are due. Returns the next deadline. */
+  /** Returns the next deadline. */
   runDue(nowMs: number): number {
     const { context, election, manualFailover, placement } = this.dependencies;
     const { master, isMaster } = context.view.myself;
@@ -177,7 +176,7 @@ export class Candidate {
     return (fitness.hasFailed(master) || fitness.isUnreachable) && lineage.offset > 0;
   }
 
-  /** Executes one election step. Returns the next deadline, or null if another step is due now. */
+  /** Returns the next deadline, or null if another step is due now. */
   private executeStep(step: CandidateStep, master: KnownNode, isManual: boolean): number | null {
     const { context, messenger, lineage, events } = this.dependencies;
     const { log } = context;

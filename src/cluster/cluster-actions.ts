@@ -50,7 +50,6 @@ export interface ClusterActions {
   isForgotten(id: string): boolean;
   /** Whether this node may discard its shard's data now. False while it is still saving them to a file. */
   mayLeaveShard(): boolean;
-  /** Makes this node a replica of another one. */
   replicate(master: KnownNode): void;
   /**
    * Makes this replica take over from its master.

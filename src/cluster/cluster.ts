@@ -121,7 +121,6 @@ export class Cluster implements BusHandler {
     this.register();
   }
 
-  /** The interface for the CLUSTER commands. */
   get actions(): ClusterActions {
     return this.components.actions;
   }
@@ -139,7 +138,6 @@ export class Cluster implements BusHandler {
     return this.components.events;
   }
 
-  /** Called when this node has become a replica or a master. */
   roleChanged(): void {
     this.components.shardRole.roleChanged();
     this.components.confirmation.roleChanged();
@@ -269,7 +267,7 @@ export class Cluster implements BusHandler {
     );
   }
 
-  /** Runs the due work of all components. Returns the next deadline. */
+  /** Returns the next deadline. */
   private runDue(): number {
     this.server.beginTurn();
     const { nowMs } = this.context;

@@ -98,7 +98,6 @@ export class DatasetLineage {
     return true;
   }
 
-  /** Records that this node has the dataset of its current master. */
   markSynchronised(): void {
     const { view, store } = this.context;
     this.synchronised = true;

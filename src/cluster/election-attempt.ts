@@ -37,7 +37,6 @@ export class ElectionAttempt {
     return this.blocker === null ? null : describeHold(this.blocker);
   }
 
-  /** Forgets the attempt with its votes. */
   reset(): void {
     this.candidacy.reset();
     this.clearReason();

@@ -41,7 +41,6 @@ export class ElectionRanking {
     for (const rival of this.rivals(master)) this.messenger.ping(rival);
   }
 
-  /** Records the vote request of another replica. */
   onRivalRequest(rival: KnownNode, epoch: Epoch): void {
     this.rivalEpoch = epoch;
     const isAhead = rival.replicationOffset > this.lineage.offset || this.winsTie(rival);
@@ -120,7 +119,7 @@ export class ElectionRanking {
   }
 }
 
-/** Whether `a` is preferred to `b`: first by zone, then by election penalty. */
+/** The zone decides first, then the election penalty. */
 function isPreferred(a: KnownNode, b: KnownNode): boolean {
   return a.isInPreferredZone === b.isInPreferredZone
     ? a.electionPenalty < b.electionPenalty

@@ -98,12 +98,10 @@ export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
   }
 }
 
-/** Describes a node for a failover event. */
 export function peerReference(node: KnownNode): PeerReference {
   return { role: node.isMaster ? 'master' : 'replica', name: node.id, host: node.host, port: node.port };
 }
 
-/** Describes a node and the master of its shard for a failover event. */
 export function peerAndMaster(node: KnownNode): {
   readonly master: PeerReference;
   readonly peer: PeerReference;
@@ -191,7 +189,7 @@ function render(event: FailoverOccurrence): Rendering {
   }
 }
 
-/** Explains why this replica has not started or not won an election, in Redis's wording where Redis has one. */
+/** Uses Redis's wording where Redis has one. */
 export function describeHold(reason: HoldReason): string {
   switch (reason.cause) {
     case 'no-good-replica': {

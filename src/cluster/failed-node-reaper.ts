@@ -16,7 +16,7 @@ export class FailedNodeReaper {
     private readonly events: FailoverEventPublisher,
   ) {}
 
-  /** Forgets the nodes whose timeout has passed. Returns the next deadline. */
+  /** Returns the next deadline. */
   runDue(nowMs: number): number {
     const { view, values, store } = this.context;
     const timeoutMs = values['cluster-forget-timeout'];

@@ -39,7 +39,6 @@ const MIN_TIMEOUT_MS = 100;
  */
 const EARLY_FAILURE_MS = 5000;
 
-/** The reports of the masters about one node, and whether a majority has agreed. */
 interface FailureRecord {
   readonly reports: FailureReports;
   readonly agreement: FailureAgreement;
@@ -129,14 +128,13 @@ export class FailureDetector {
     if (this.isPingedOnlyBySampling(node) && node.pingSentMs === 0) this.ping(node);
   }
 
-  /** Called when the connection to a node breaks. From now on the node is treated as if a PING to it were pending. */
+  /** From now on the node is treated as if a PING to it were pending. */
   linkBroken(node: KnownNode, error: Error | null): void {
     const { context, suspicions, deadMasters } = this.dependencies;
     if (node.membership === 'member') suspicions.pingPending(node);
     deadMasters.evidenceOf(node).onConnectionLost(context.nowMs, isConnectionRefused(error));
   }
 
-  /** Handles a node's PONG to this node's PING. */
   pongReceived(node: KnownNode): void {
     const { context, events, suspicions } = this.dependencies;
     suspicions.pongReceived(node);

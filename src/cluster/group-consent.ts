@@ -42,7 +42,7 @@ export class GroupConsent {
     });
   }
 
-  /** Returns the current state of the consent, and sends a request if there is no fresh response. */
+  /** Sends a request if there is no fresh response. */
   get(cause: CampaignCause): Consent {
     if (!this.group.isEnabled) return 'given';
     if (this.pendingRequest === null && !this.isFresh) this.request(cause);

@@ -52,7 +52,6 @@ export class LocalRole {
     return lineage.hasKeys && replication.role?.link.isUp !== true;
   }
 
-  /** Makes this node a replica of a master. */
   follow(master: KnownNode): void {
     const { context, manualFailover, election, lineage, replication } = this.dependencies;
     const { view, store } = context;

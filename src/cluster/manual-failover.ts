@@ -64,7 +64,6 @@ export class ManualFailover {
     return this.state.kind === 'ready';
   }
 
-  /** The operator accepts that acknowledged writes may be lost. */
   get acceptsLoss(): boolean {
     return this.state.kind === 'ready' && this.state.acceptsLoss;
   }

@@ -43,7 +43,7 @@ export class MasterHealth {
     return this.group.record !== null && this.isAgreementOverdue;
   }
 
-  /** Records the health of this node's master. Must be called before the other methods. */
+  /** Must be called before the other methods. */
   observe(master: KnownNode | null): void {
     if (master === null || master.health === 'alive' || this.hasFailed(master)) this.suspicion = null;
     else if (this.suspicion?.master !== master) this.suspicion = { master, sinceMs: this.context.nowMs };

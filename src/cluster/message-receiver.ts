@@ -77,7 +77,6 @@ export class MessageReceiver {
     this.handle(link, message);
   }
 
-  /** Logs that a peer has sent invalid bytes or has failed authentication. */
   logProtocolError({ isAuthenticated, remoteAddress }: BusLink): void {
     this.warnOnce(
       isAuthenticated

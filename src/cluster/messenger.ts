@@ -133,7 +133,7 @@ export class Messenger {
     if (view.myself.replicas.size > 0) this.broadcastPongToReplicas();
   }
 
-  /** Sends a deferred broadcast when it is due. Returns the next deadline. */
+  /** Returns the next deadline. */
   runDue(nowMs: number): number {
     if (this.isBroadcastPending && nowMs >= this.nextBroadcastMs) this.broadcastPong();
     return this.isBroadcastPending ? this.nextBroadcastMs : Infinity;

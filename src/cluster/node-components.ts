@@ -46,7 +46,6 @@ import { ShardEpoch } from './shard-elections/shard-epoch.js';
 import { ShardRole } from './shard-elections/shard-role.js';
 import { SlotDisputes } from './shard-elections/slot-disputes.js';
 
-/** The objects that the components of a cluster node are built on. */
 export interface NodeFoundation {
   readonly server: Server;
   readonly replication: Replication;

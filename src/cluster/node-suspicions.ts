@@ -40,7 +40,6 @@ export class NodeSuspicions {
     this.of(node).onData(nowMs);
   }
 
-  /** Records the node's PONG to this node's PING. */
   pongReceived(node: KnownNode): void {
     const { nowMs } = this.context;
     node.pongReceivedMs = nowMs;

@@ -11,7 +11,7 @@ import { NodeMessaging } from './pubsub-ordering.js';
 import { BlockedClientRedirector } from './redirection/blocked-client-redirector.js';
 import { Redirections } from './redirection/redirections.js';
 
-/** Registers the commands of a cluster node. Its keyspace must have a slot index. */
+/** The server's keyspace must have a slot index. */
 export function registerClusterCommands(server: Server, actions: ClusterActions): void {
   const { slotIndex } = server.keyspace;
   if (slotIndex === null) throw new Error('a node of a cluster keeps its keys by slot');
@@ -28,7 +28,7 @@ export function registerClusterCommands(server: Server, actions: ClusterActions)
   server.beforeReplies.add(BeforeRepliesRank.SlotRedirection, redirector.check);
 }
 
-/** Registers the commands outside cluster mode, where they reply with an error. */
+/** Outside cluster mode the commands reply with an error. */
 export function registerCommandsWithoutCluster(server: Server): void {
   server.commands.register(clusterCommands(null));
   registerDebugging(server, null);

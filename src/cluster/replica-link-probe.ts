@@ -35,7 +35,7 @@ export class ReplicaLinkProbe {
     private readonly evidenceSinceMs: number,
   ) {}
 
-  /** Sends a probe if one is due. Returns the next deadline. */
+  /** Returns the next deadline. */
   runDue(nowMs: number): number {
     if (nowMs < this.nextMs) return this.nextMs;
     this.nextMs = Infinity;

@@ -12,7 +12,6 @@ import type { Replication } from '../replication/replication.js';
 import type { Server } from '../engine/server/server.js';
 import { snapshotRecords } from './stock-migration-records.js';
 
-/** State that is built by applying slot move records. */
 export interface RecordedState {
   /** Whether this state has records even while no slot is moving. */
   readonly isPermanent?: boolean;
@@ -20,7 +19,7 @@ export interface RecordedState {
   apply(record: string, isLive: boolean): void;
   /** The records that would recreate this state on another node. */
   readonly records: readonly string[];
-  /** Resets the state, because the dataset was replaced. */
+  /** Called when the dataset was replaced. */
   clear(): void;
 }
 

@@ -73,11 +73,7 @@ export class SlotOwnership {
     store.saveBeforeSending();
   }
 
-  /**
-   * Updates the sender's role and its master.
-   * @returns false if the message is from before a promotion of the sender, so that its claims to slots are outdated,
-   * too
-   */
+  /** Returns false if the message is from before a promotion of the sender, so that its slot claims are outdated too. */
   handleRole(sender: KnownNode, { masterId, configEpoch, slots }: MessageHeader): boolean {
     const { context, events, role } = this.dependencies;
     const { view, store } = context;

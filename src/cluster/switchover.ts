@@ -96,7 +96,7 @@ export class ClusterSwitchover implements SwitchoverStrategy {
     }
   }
 
-  /** Advances the switchover. Returns the next deadline. */
+  /** Returns the next deadline. */
   runDue(nowMs: number): number {
     const { attempt } = this;
     const { context, manualFailover, bus, messenger } = this.dependencies;

@@ -13,7 +13,6 @@ export class Voter {
     private readonly events: FailoverEventPublisher,
   ) {}
 
-  /** Handles a replica's request for this master's vote. */
   handleRequest(candidate: KnownNode, header: MessageHeader): void {
     const { view, nowMs, nodeTimeoutMs, log, store, values } = this.context;
     const request: VoteRequest = {

@@ -7,7 +7,6 @@
 import type { Epoch } from './epoch.js';
 import type { NodeId } from './identity.js';
 
-/** The input for one decision. */
 export interface CandidateFacts {
   readonly nodeTimeoutMs: number;
   readonly votesNeeded: number;
@@ -33,7 +32,7 @@ export type CandidateStep =
   | { readonly kind: 'wait'; readonly untilMs: number; readonly why: WaitReason }
   /** The time of the vote request is set. The other replicas need this replica's offset now. */
   | { readonly kind: 'scheduled'; readonly delayMs: number; readonly rank: number }
-  /** Another replica has more data, so the request is delayed further. */
+  /** Another replica has more data, so the vote request is delayed further. */
   | { readonly kind: 'postponed'; readonly rank: number; readonly addedMs: number }
   /** Start a new epoch, persist it, request votes in it, then call {@link Candidacy.onVotesRequested}. */
   | { readonly kind: 'ask' }
@@ -50,7 +49,6 @@ export interface Candidacy {
   readonly epoch: Epoch | null;
   /** Returns the next step. The caller calls again after each step except `wait`. */
   step(nowMs: number, facts: CandidateFacts): CandidateStep;
-  /** The caller has asked for votes in this epoch. */
   onVotesRequested(epoch: Epoch, nowMs: number): void;
   /** The caller may not request votes yet, so the next `ask` step is deferred until `untilMs`. */
   deferUntil(untilMs: number): void;

@@ -25,7 +25,7 @@ export type Verdict =
 
 export const UNPROVEN: Verdict = { kind: 'unproven' };
 
-/** How long a replica that does not respond delays the verdict that the master is dead. */
+/** How long an unresponsive replica delays the verdict that the master is dead. */
 export const LINK_REPORT_TIMEOUT_MS = 200;
 /** This many early failovers within {@link CHAIN_WINDOW_MS} count as a chain of failovers. */
 export const CHAIN_LENGTH = 3;
@@ -85,7 +85,6 @@ export class EarlySuspicion {
   }
 }
 
-/** Explains to the operator why the full timeout applies to a dead master. */
 export function describeChain(failovers: number): string {
   const cause =
     failovers >= CHAIN_LENGTH

@@ -49,14 +49,12 @@ export function backoffMs(facts: ElectionFacts): number {
   return facts.isDurable && !allAreExtended(facts) ? Math.min(fullMs, DURABLE_BACKOFF_MS) : fullMs;
 }
 
-/** Whether all reachable voters use the extended protocol. */
 function allAreExtended(facts: ElectionFacts): boolean {
   return facts.peers.every(
     (peer) => peer.protocol === 'extended' || (peer.protocol === 'unknown' && !peer.reachable),
   );
 }
 
-/** The upper bound of the random backoff after a split vote. */
 export function retrySpreadMs(failures: number): number {
   return Math.min(SPLIT_RETRY_MS * 2 ** Math.min(failures - 1, 10), SPLIT_RETRY_LIMIT_MS);
 }
@@ -69,7 +67,6 @@ export function pauseAfterFailuresMs(failures: number, { isDurable }: ElectionFa
   return isDurable && failures > 1 ? DURABLE_RETRY_MS : 0;
 }
 
-/** The maximum time that a sentinel holds back its next attempt while it sees no replica that can be promoted. */
 export function maxHoldMs({ isDurable }: ElectionFacts): number {
   return isDurable ? DURABLE_HOLD_MS : Infinity;
 }

@@ -9,13 +9,11 @@ export interface Elector {
   readonly id: NodeId;
   /** The link is up and the peer is not suspected. */
   readonly reachable: boolean;
-  /** This sentinel suspects that the peer is down. */
   readonly suspected: boolean;
   /** `extended`: the peer starts its candidacy in id order and reports when it gives up. `stock`: Redis Sentinel's protocol. */
   readonly protocol: 'extended' | 'stock' | 'unknown';
 }
 
-/** The state of the group at the time of an input. */
 export interface ElectionFacts {
   /** The failure of the master is agreed upon (ODOWN), or proved by its loss of data. */
   readonly confirmed: boolean;
@@ -56,7 +54,6 @@ export type ElectionInput =
   | { readonly kind: 'own-vote-not-recorded'; readonly epoch: Epoch }
   /** A peer replied to the vote request of `requestedEpoch`. */
   | { readonly kind: 'answer'; readonly voter: NodeId; readonly requestedEpoch: Epoch; readonly vote: Vote }
-  /** This sentinel voted for another candidate. */
   | { readonly kind: 'voted'; readonly candidate: NodeId; readonly epoch: Epoch }
   /** A peer announced its candidacy. Its vote request follows when its own vote is on disk. */
   | { readonly kind: 'rival-stands'; readonly rival: NodeId }

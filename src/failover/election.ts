@@ -112,7 +112,6 @@ export class Election {
     return this.#mode !== null && isWithoutVotes(this.#mode);
   }
 
-  /** The epoch of the open vote request; null without one. */
   get requestedEpoch(): Epoch | null {
     return this.#phase.name === 'collecting' ? this.#phase.epoch : null;
   }
@@ -142,7 +141,7 @@ export class Election {
     }
   }
 
-  /** Returns to the initial state, after a switch or a reset of the master. */
+  /** Called after a switch or a reset of the master. */
   reset(): void {
     this.#phase = IDLE;
     this.#backoff = null;
@@ -269,7 +268,6 @@ export class Election {
       };
   }
 
-  /** Reports the backoff once, and ends it when the leader that this sentinel waits for is dead. */
   #considerBackoff(backoff: Backoff, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
     if (backoff.leader !== null && mayRetrySoon(facts)) {
       const leader = facts.peers.find((peer) => peer.id === backoff.leader);
@@ -394,9 +392,7 @@ export class Election {
     );
   }
 
-  /**
-   * Handles the announced candidacy of another sentinel. Of two candidates that have just started, the one with the greater id gives up.
-   */
+  /** Of two candidates that have just started, the one with the greater id gives up. */
   #onAnnouncement(rival: NodeId, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
     const phase = this.#phase;
     if (phase.name === 'leading' || phase.name === 'collecting') return;
@@ -492,7 +488,6 @@ export class Election {
     else this.#retryWithin(pauseMs, epoch, nowMs + pauseMs / 2);
   }
 
-  /** Sets a random wait shorter than `spreadMs`. */
   #retryWithin(spreadMs: number, epoch: Epoch, nowMs: number): void {
     const untilMs = nowMs + this.#context.randomInteger(spreadMs) + 1;
     // A wait this short is not reported.

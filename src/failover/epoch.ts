@@ -16,7 +16,7 @@ export const LAST_EPOCH = 0x7fff_ffff_ffff_ffffn as Epoch;
 
 const CANONICAL = /^(0|[1-9][0-9]{0,18})$/;
 
-/** Reads an epoch from the wire or a file: decimal digits without leading zeros. Null for any other text. */
+/** Accepts only decimal digits without leading zeros. */
 export function parseEpoch(text: string): Epoch | null {
   if (!CANONICAL.test(text)) return null;
   const value = BigInt(text);
@@ -33,7 +33,7 @@ export function toEpoch(value: bigint | number): Epoch {
   return wide as Epoch;
 }
 
-/** The following epoch; null after the last one, so that the caller must handle that case. */
+/** Null after the last possible epoch. */
 export function nextEpoch(epoch: Epoch): Epoch | null {
   return epoch === LAST_EPOCH ? null : ((epoch + 1n) as Epoch);
 }

@@ -74,7 +74,6 @@ function epochOf(event: FailoverEvent): FailoverEvent['epoch'] | null {
   return 'votedEpoch' in event ? event.votedEpoch : null;
 }
 
-/** The facts by which a replica was chosen, and the reasons against the refused ones. */
 export function describeChoice({ ranked, refused }: Ranking): string {
   const eligible = ranked.map(({ name, priority, offset, isInPreferredZone }, index) => {
     const facts = `priority ${priority}, offset ${offset}${isInPreferredZone ? ', preferred zone' : ''}`;

@@ -6,7 +6,6 @@
  */
 import type { NodeId } from './identity.js';
 
-/** The nodes that report the peer as down, and the time of each report. */
 export class FailureReports {
   readonly #reportedMs = new Map<NodeId, number>();
   readonly #validityMs: () => number;
@@ -16,12 +15,12 @@ export class FailureReports {
     this.#validityMs = validityMs;
   }
 
-  /** `reporter` says that the peer is down. A repetition renews the report. */
+  /** A repeated report restarts its validity period. */
   report(reporter: NodeId, nowMs: number): void {
     this.#reportedMs.set(reporter, nowMs);
   }
 
-  /** Removes the failure report of `reporter`, which has retracted it or is no longer known. */
+  /** Called when `reporter` has retracted its report or is no longer known. */
   withdraw(reporter: NodeId): void {
     this.#reportedMs.delete(reporter);
   }
@@ -35,7 +34,7 @@ export class FailureReports {
     return reportedMs !== undefined && nowMs <= reportedMs + this.#validityMs();
   }
 
-  /** Counts the valid reports and removes the expired ones. */
+  /** Also removes the expired reports. */
   count(nowMs: number): number {
     for (const [reporter, reportedMs] of this.#reportedMs) {
       if (nowMs > reportedMs + this.#validityMs()) this.#reportedMs.delete(reporter);
@@ -56,7 +55,6 @@ export class FailureReports {
 /** `lapses`: ends when too few reports are left (ODOWN). `sticks`: holds until it is cleared (FAIL). */
 export type AgreementKind = 'lapses' | 'sticks';
 
-/** Whether the failure is agreed upon, and since when. */
 export class FailureAgreement {
   readonly #kind: AgreementKind;
   #sinceMs: number | null = null;

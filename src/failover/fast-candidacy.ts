@@ -35,7 +35,6 @@ interface Attempt {
   queuePosition: number;
   /** The last epoch in which somebody asked for votes. */
   seenEpoch: Epoch;
-  /** The time of the last request. */
   requestedAtMs: number;
   /** Jitter that separates candidates that do not know of each other. */
   randomMs: number;
@@ -135,7 +134,6 @@ export class FastCandidacy implements Candidacy {
   }
 }
 
-/** How long the last request waits for votes. */
 function voteTimeoutMs({ requests, randomMs }: Attempt, epoch: Epoch, facts: CandidateFacts): number {
   const boundMs = 2 * facts.nodeTimeoutMs + 1;
   const doubledMs = queueSlotMs(facts) * 2 ** (requests - 1);

@@ -5,7 +5,7 @@ declare const nodeIdBrand: unique symbol;
 /** The run id of a sentinel, or the id of a cluster node. Vedette's own ids are 40 hex digits. */
 export type NodeId = string & { readonly [nodeIdBrand]: true };
 
-/** Wraps a node id as a peer sent it. The format is not checked, because ids are only compared. */
+/** The format is not checked, because ids are only compared. */
 export function toNodeId(text: string): NodeId {
   return text as NodeId;
 }

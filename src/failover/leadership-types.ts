@@ -20,7 +20,6 @@ export type PromotionMethod =
 export interface ObservedReplica extends ReplicaFacts {
   /** The number of INFO replies received so far. */
   readonly reportNumber: number;
-  /** The replica reports the role master. */
   readonly reportsMaster: boolean;
   /** Whether the replica reports the promoted server as its master, and whether that link is up. */
   readonly followsPromoted: boolean;
@@ -43,7 +42,6 @@ export interface LeadershipFacts {
   readonly isMasterLost: boolean;
   /** The master of a durable group accepts no connections, so a switchover command has no effect. */
   readonly isMasterClosed: boolean;
-  /** For how long the master has not answered. */
   readonly masterSilentMs: number;
   readonly downAfterMs: number;
   /** The replica that is the master already; null if there is none. */
@@ -89,7 +87,6 @@ export type LeadershipAction =
   | { readonly do: 'cancel-switchover' }
   /** Fence the master: make it a replica of nobody, so that it accepts no writes while its replicas catch up. */
   | { readonly do: 'fence'; readonly replica: string }
-  /** Make the fenced server the master again. */
   | { readonly do: 'unfence' }
   /** Make the replaced master follow the promoted replica, if it answers. */
   | { readonly do: 'demote-master'; readonly to: string; readonly isFenced: boolean }

@@ -34,7 +34,6 @@ import { catchUpMs, drainTimeoutMs, silenceLimitMs } from './switchover-timeouts
 export const FRESH_REPORT_TIMEOUT_MS = 50;
 /** How long replica selection waits when no eligible replica has replied, and before a switchover. */
 const ANY_REPORT_TIMEOUT_MS = 1000;
-/** The wait before the next attempt to write the configuration. */
 const RECORD_RETRY_MS = 100;
 /** How many times the leader may select a replica in one failover of a durable group. Offsets change only until the master is dead. */
 const MAX_CHOICES = 3;

@@ -37,13 +37,11 @@ export class RefusedConnections {
     return QUICK_RETRIES_MS.at(this.#losses - 1) ?? null;
   }
 
-  /** The peer has replied, so the link works. */
   onReply(): void {
     this.#losses = 0;
     this.onAccepted();
   }
 
-  /** The peer's port has accepted a connection. */
   onAccepted(): void {
     this.#refusals = 0;
     this.#sinceMs = null;

@@ -21,7 +21,7 @@ export interface DurableReplicaInfo {
   readonly historyOffset?: number;
 }
 
-/** The known facts about a replica. The caller measures all ages at the same moment. */
+/** The caller measures all ages at the same moment. */
 export interface ReplicaFacts {
   /** The name for events and replies. */
   readonly name: string;
@@ -33,7 +33,6 @@ export interface ReplicaFacts {
   readonly isUnsynchronised?: boolean;
   /** Why the replica's data make it ineligible; null if they do not. */
   readonly historyProblem?: string | null;
-  /** The replica is in the zone in which the operator prefers the master to be. */
   readonly isInPreferredZone: boolean;
   /** The election penalty (`durable-handicap`): lower is better. Sentinels do not know it. */
   readonly electionPenalty?: number;
@@ -69,7 +68,6 @@ export interface EligibilityLimits {
   readonly isDataAwaited?: boolean;
 }
 
-/** Why a replica is not promoted. */
 export type ReplicaRefusal =
   | { readonly kind: 'down' }
   | { readonly kind: 'disconnected' }
@@ -101,7 +99,6 @@ export interface Ranking<Facts extends ReplicaFacts = ReplicaFacts> {
   readonly refused: readonly RefusedReplica<Facts>[];
 }
 
-/** Splits the replicas into the eligible ones, best first, and the refused ones with their reasons. */
 export function rankReplicas<Facts extends ReplicaFacts>(
   replicas: Iterable<Facts>,
   limits: EligibilityLimits,
@@ -143,7 +140,6 @@ function historyTermOf({ durable }: ReplicaFacts): Term | null {
   return durable === null ? null : durable.historyTerm;
 }
 
-/** The first reason against a replica; null if it is eligible. */
 export function refusalOf(replica: ReplicaFacts, limits: EligibilityLimits): ReplicaRefusal | null {
   const { historyProblem = null } = replica;
   if (historyProblem !== null && replica.connected) return { kind: 'history', reason: historyProblem };
@@ -223,7 +219,6 @@ function compareIdentities(a: ReplicaFacts, b: ReplicaFacts): number {
   return compareText(a.runId, b.runId) || compareText(a.name, b.name);
 }
 
-/** Formats the reason why a replica is ineligible, for logs, events and replies. */
 export function describeRefusal(refusal: ReplicaRefusal): string {
   switch (refusal.kind) {
     case 'down':

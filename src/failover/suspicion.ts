@@ -19,12 +19,10 @@ export class Suspicion {
     this.#lastReplyMs = nowMs;
   }
 
-  /** A probe was sent. */
   onProbeSent(nowMs: number): void {
     this.#silentSinceMs ??= nowMs;
   }
 
-  /** The connection to the peer was lost. */
   onDisconnect(nowMs: number): void {
     this.#silentSinceMs ??= nowMs;
   }
@@ -37,19 +35,16 @@ export class Suspicion {
     this.#lastDataMs = nowMs;
   }
 
-  /** The peer answered a probe. */
   onReply(nowMs: number): void {
     this.#silentSinceMs = null;
     this.#lastReplyMs = nowMs;
   }
 
-  /** Resets the state as for a new peer. */
   restart(nowMs: number): void {
     this.#silentSinceMs = nowMs;
     this.#lastReplyMs = nowMs;
   }
 
-  /** When the silence began; null if there is none. */
   get silentSinceMs(): number | null {
     return this.#silentSinceMs;
   }

@@ -19,7 +19,6 @@ export interface Count {
   readonly rival: NodeId | null;
 }
 
-/** The smallest number that is more than half of `count`. */
 export function majorityOf(count: number): number {
   return Math.floor(count / 2) + 1;
 }
@@ -29,7 +28,7 @@ export function votesNeeded(electorate: number, quorum: number): number {
   return Math.max(majorityOf(electorate), quorum);
 }
 
-/** Counts for candidate `self`; `ballots` has one entry per voter, this one included. */
+/** `ballots` has one entry per voter, including the candidate `self`. */
 export function countVotes(self: NodeId, ballots: readonly Ballot[], needed: number): Count {
   const votesOf = new Map<NodeId, number>();
   let open = 0;

@@ -123,7 +123,6 @@ export class VoteLedger {
     this.withhold(subject, this.voteOn(subject).epoch);
   }
 
-  /** Removes a subject that is no longer monitored. */
   drop(subject: string): void {
     this.#votes.delete(subject);
   }

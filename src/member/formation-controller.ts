@@ -70,10 +70,7 @@ export class FormationController {
     ].flatMap((evidence) => evidence ?? []);
   }
 
-  /**
-   * Searches for data files that the server would not load. Called before the report of each formation step is built.
-   * @throws the system's error
-   */
+  /** Searches for data files that the server would not load. Runs before the report of each formation step is built. */
   searchFiles(): void {
     const { memberDirectory, settings } = this.context;
     const [first, ...others] = memberDirectory.unknownDataFiles;

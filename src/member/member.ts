@@ -266,7 +266,7 @@ export class Member {
     return this.formationController.isUndecided;
   }
 
-  /** Sets the evidence of existing data in the backup location; null if that location is empty. */
+  /** @param evidence null if the backup location is empty */
   setBackupEvidence(evidence: DataEvidence | null): void {
     this.formationController.backupEvidence = evidence;
     this.schedule.onEvent();
@@ -450,7 +450,6 @@ export class Member {
     this.addresses.follow(this.peers.contacts, this.exchange.unlistedMembers.names);
   }
 
-  /** Tracks the master, and advances changes of users and settings. This continues during a shutdown, because clients wait for it. */
   private reconcileAccess(): void {
     const { group } = this.memberDirectory.state;
     for (const { access, server } of this.servers.supervisors) access.attach(server);
@@ -521,7 +520,6 @@ export class Member {
     if (this.departure.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
   }
 
-  /** Starts the member's components if it is admitted to the group. */
   private startIfAdmitted(groupView: GroupView): void {
     const { admissionController } = this;
     const isHeldBack = this.departure.blocksStart(groupView);

@@ -26,7 +26,7 @@ export class PartitionGuard {
     this.conditionTimer = new ConditionTimer(deadlines);
   }
 
-  /** Refuses or admits clients. A failover among members that can reach each other closes no connection. */
+  /** A failover among members that can reach each other closes no connection. */
   reconcile(groupView: GroupView, isServing: boolean, proxy: Proxy): void {
     const isInMinority = this.conditionTimer.hasHeld(
       'minority',

@@ -67,10 +67,7 @@ export class PeerExchange {
   readonly fileUsers: FileUsers;
   private readonly waits: ProxyLatencies;
   private readonly publisher: ReportPublisher;
-  /**
-   * Counts the merges of other members' ledgers. Each one is pushed to subscribers, because it moves a cursor, which can reveal that two
-   * ledgers have diverged.
-   */
+  /** Counts the merges of peers' ledgers. Each is pushed to subscribers, because a moved cursor can reveal diverged ledgers. */
   private ledgerMerges = 0;
 
   constructor(

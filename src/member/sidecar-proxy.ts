@@ -190,10 +190,7 @@ export class SidecarProxy {
     };
   }
 
-  /**
-   * The proxy's credentials. A sidecar that logs in as an ACL user does not renew its clients' logins, because a renewed login has all
-   * permissions of the default user.
-   */
+  /** A sidecar that logs in as an ACL user does not renew its clients' logins, because that would grant the default user's permissions. */
   private get logins(): ProxyLogins {
     const { users } = this;
     if (this.userLogin === undefined) return users;
@@ -292,7 +289,6 @@ export class SidecarProxy {
     this.datasetFile.write(id);
   }
 
-  /** Learns from the members' reports whether the group is sharded, and where its servers are. */
   private followLayouts(reports: readonly Report[]): void {
     const versionOf = ({ group }: Report): number => group?.layout?.version ?? 0;
     const newest = reports.toSorted((a, b) => versionOf(b) - versionOf(a)).at(0);

@@ -20,7 +20,6 @@ export const DISK_SWITCHOVER_RETRY_MS = 3000;
 
 // Other members
 
-/** The interval of heartbeats between members. */
 export const HEARTBEAT_MS = 1000;
 /** A proxy with a working master pings its members only this often, because there may be a thousand proxies. */
 export const PROXY_HEARTBEAT_MS = 5000;
@@ -32,7 +31,6 @@ export const RESUBSCRIBE_DELAY_MS = 1000;
 export const REPORT_BATCH_MS = 1000;
 /** An idle connection to the peer port is closed after between one and two of these periods. */
 export const PEER_IDLE_TIMEOUT_MS = 30_000;
-/** The interval between attempts to reconnect to an absent member. */
 export const RECONNECT_MS = 250;
 /** Running members reach each other within this time, even if they have started simultaneously. */
 export const PEER_ROUND_MS = 2 * RECONNECT_MS;

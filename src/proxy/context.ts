@@ -45,7 +45,6 @@ export interface ProxyContext {
   readonly busyAtMs: Map<string, number>;
   /** Why no master can be expected without an operator; null while one can. */
   outage: string | null;
-  /** The server incarnations that do not support the command SESSION. */
   readonly incarnationsWithoutSessions: WeakSet<ServerIncarnation>;
 }
 

@@ -2,10 +2,7 @@
 import type { Clock } from '../base/platform/platform.js';
 import type { CommandQueue } from './state/command-queue.js';
 
-/**
- * The upper bounds of the histogram's buckets. One more bucket holds all higher latencies. Members exchange the counts without these
- * bounds.
- */
+/** The upper bounds of the buckets. One more bucket holds all higher latencies. Members exchange the counts without the bounds. */
 export const LATENCY_BUCKETS_MS: readonly number[] = [
   0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000,
 ];

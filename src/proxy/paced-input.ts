@@ -61,7 +61,6 @@ export interface InputOwner {
   onInput(chunk: Buffer): void;
 }
 
-/** The input of one connection. */
 export class PacedInput {
   private readonly held: Buffer[] = [];
   private heldBytes = 0;

@@ -10,7 +10,6 @@ export function errorReply(text: string): Buffer {
 
 export const OK = encodeReply('+OK');
 export const QUEUED = encodeReply('+QUEUED');
-/** The empty reply for a command that has none. */
 export const NO_REPLY = Buffer.alloc(0);
 
 export const OUTCOME_UNKNOWN = errorReply(
@@ -66,7 +65,6 @@ export const PROTECTED = errorReply(
 );
 
 /**
- * The error for a command that found no master.
  * @param limit the limit that was reached
  * @param reason why no master accepts the command
  */

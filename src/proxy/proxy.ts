@@ -28,7 +28,7 @@ import { withDefaults, type ProxySettings } from './settings.js';
 import { LatencyHistogram } from './latencies.js';
 import { BufferPool } from './framing/buffer-pool.js';
 
-/** How often the servers are asked for their role and offset. */
+/** How often the servers are polled for their role and offset. */
 const POLL_INTERVAL_MS = 100;
 const TICK_INTERVAL_MS = 1000;
 const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
@@ -39,7 +39,6 @@ export class Proxy {
   /** The addresses that were bound; null before the start, and without that port. */
   address: HostAndPort | null = null;
   replicaAddress: HostAndPort | null = null;
-  /** Whether the ports are closed by {@link refuseClients}. */
   isRefusing = false;
   onRouteChange: (() => void) | null = null;
 
@@ -232,17 +231,15 @@ export class Proxy {
     if (this.servers instanceof ShardMap) this.servers.forgetCluster();
   }
 
-  /** The address at which the proxy reaches a node of its cluster. */
   addressOfNode(id: string): HostAndPort | undefined {
     return this.servers instanceof ShardMap ? this.servers.nodes.get(id)?.address : undefined;
   }
 
-  /** Closes the connections of all clients immediately. */
   disconnectClients(): void {
     for (const client of this.clients) client.destroy();
   }
 
-  /** The poll interval. It also limits the accuracy of a replica's lag, which is known to within two polls. */
+  /** The interval also limits the accuracy of a replica's lag, which is known to within two polls. */
   private get pollIntervalMs(): number {
     const { replicaPort, maxReplicaLagMs } = this.context.settings;
     return replicaPort === undefined

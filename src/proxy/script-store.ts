@@ -12,7 +12,6 @@ const MAX_FOUND_SCRIPTS = 100;
 const MAX_PINNED_BYTES = 4 * 1024 * 1024;
 
 export class ScriptStore {
-  /** Counts all scripts that were added. */
   additions = 0;
   /** Counts the scripts that were added by SCRIPT LOAD. */
   loads = 0;
@@ -61,7 +60,6 @@ export class ScriptStore {
     return loads === this.loads ? [] : [...this.loaded].slice(loads - this.loads);
   }
 
-  /** The source of a script by its digest; null if it is not known. */
   find(digest: string, hash: Platform['hash']): string | null {
     const { found } = this;
     const source =

@@ -64,10 +64,7 @@ export interface ProxySettings extends ProxyBasics {
   readonly shardNameAt?: (node: HostAndPort) => string | undefined;
   /** The proxy queries no sentinels, because its owner calls `setMaster`. */
   readonly isMasterExternal?: boolean;
-  /**
-   * Only the nodes of one cluster accept the proxy's login, as under `vedette serve`. The cluster then need not be recognized by its node
-   * ids.
-   */
+  /** Only the nodes of one cluster accept the proxy's login, as under `vedette serve`, so their node ids need not identify the cluster. */
   readonly isLoginExclusive?: boolean;
   /** The id of the only dataset that the proxy may serve now. A server that names another one in INFO is not used. */
   readonly datasetId?: () => string | null;

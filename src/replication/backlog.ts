@@ -79,7 +79,6 @@ export class Backlog {
     this.capacityBytes = this.head.capacity;
   }
 
-  /** The offset of the last byte appended. */
   get offset(): Offset {
     return toOffset(this.tail.end - 1);
   }
@@ -89,7 +88,6 @@ export class Backlog {
     return toOffset(this.head.start);
   }
 
-  /** How many bytes are kept. */
   get length(): number {
     return this.tail.end - this.head.start;
   }
@@ -99,12 +97,10 @@ export class Backlog {
     return this.limitBytes;
   }
 
-  /** The memory of all blocks. */
   get memoryBytes(): number {
     return this.capacityBytes;
   }
 
-  /** `repl-backlog-size` changed. */
   resize(sizeBytes: number): void {
     const limitBytes = Math.max(sizeBytes, MIN_BACKLOG_BYTES);
     if (limitBytes === this.limitBytes) return;
@@ -260,7 +256,6 @@ function poolFor(backlogBytes: number): BlockPool {
   return new BlockPool(Math.min(MAX_BLOCK_BYTES, Math.ceil(backlogBytes / BLOCKS_PER_BACKLOG)), backlogBytes);
 }
 
-/** The position of a replica in the stream. */
 export interface StreamCursor {
   /** The bytes that are held in memory for this cursor. */
   readonly pendingBytes: number;
@@ -284,20 +279,15 @@ export class BacklogCursor implements StreamCursor {
     block.readers++;
   }
 
-  /** Offset of the next byte to read. */
   get next(): Offset {
     return toOffset(this.block.start + this.position);
   }
 
-  /** The number of bytes that can be read now. */
   get pendingBytes(): number {
     return advance(this.backlog.offset, 1) - this.next;
   }
 
-  /**
-   * Reads up to `maxBytes` bytes, at most to the end of a block; null when no bytes are left. The returned buffer is a view
-   * of bytes that do not change before this cursor reads again.
-   */
+  /** Reads at most to the end of a block. The result is a view of bytes that do not change before this cursor reads again. */
   read(maxBytes: number): Buffer | null {
     if (this.position === this.block.used) {
       if (this.block.next === null) return null;
@@ -324,7 +314,7 @@ export class BacklogCursor implements StreamCursor {
     return views;
   }
 
-  /** Advances the cursor by `count` bytes, which must be pending. */
+  /** At least `count` bytes must be pending. */
   skip(count: number): void {
     let position = this.position + count;
     while (position > this.block.used) {

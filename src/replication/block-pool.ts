@@ -61,7 +61,6 @@ export class BlockPool {
     return this.takePermanent() ?? this.takeOverflow();
   }
 
-  /** Takes a permanent block; null if all are in use. */
   takePermanent(): Buffer | null {
     const free = this.freePermanent.pop();
     if (free !== undefined || this.permanentCount === this.maxPermanentCount) return free ?? null;

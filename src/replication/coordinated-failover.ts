@@ -31,13 +31,11 @@ export interface FailoverOptions {
   };
 }
 
-/** Carries out the changes of role. */
 export interface RoleChanger {
   readonly offset: Offset;
   readonly lastWriteOffset: Offset;
   /** Asks the replicas for their offsets, through the stream. */
   requestAcks(): void;
-  /** The address at which this server reaches a replica. */
   addressOf(session: ReplicaSession): FailoverTarget;
   follow(target: FailoverTarget): void;
   promote(): void;
@@ -114,7 +112,7 @@ export class CoordinatedFailover {
     this.server.pause.begin('failover', Infinity, true);
   }
 
-  /** Ends the attempt. If the new master has not replied yet, this server becomes the master again. */
+  /** If the new master has not replied yet, this server becomes the master again. */
   abort(reason: string): void {
     const { state } = this;
     if (state.kind === 'none' || state.kind === 'announcing') return;
@@ -146,10 +144,7 @@ export class CoordinatedFailover {
       this.abort('Replica has stopped catching up');
   }
 
-  /**
-   * The new master has replied to PSYNC.
-   * @returns false when this server is the master again and the link is closed
-   */
+  /** Returns false when this server is the master again and the link is closed. */
   onPsyncReply(accepted: boolean): boolean {
     if (this.state.kind !== 'handing-over') return true;
     if (accepted) {

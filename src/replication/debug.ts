@@ -3,7 +3,6 @@ import { encodeCommands } from '../base/resp/command-writer.js';
 import type { CommandHandler } from '../engine/server/dispatch/command.js';
 import type { Replication } from './replication.js';
 
-/** DEBUG subcommands by name. */
 export function replicationDebugSubcommands({ history }: Replication): [string, CommandHandler][] {
   return [
     [

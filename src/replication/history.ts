@@ -67,14 +67,13 @@ export class History {
     return [...resumable, ...this.ancestors.filter(({ replid }) => this.sharedEnd(replid) === null)];
   }
 
-  /** Adds older histories to the {@link lineage}. */
   addAncestors(histories: readonly PreviousHistory[]): void {
     this.ancestors = [...this.ancestors, ...histories]
       .filter((history, index, all) => all.findIndex(({ replid }) => replid === history.replid) === index)
       .slice(0, MAX_ANCESTORS);
   }
 
-  /** Forgets the ancestor histories, because the dataset was rewound to a state that may precede the end of some of them. */
+  /** Called after a rewind, because the dataset may now precede the end of some ancestor histories. */
   forgetAncestors(): void {
     this.ancestors = [];
   }
@@ -92,7 +91,6 @@ export class History {
     return { first, length: backlog.offset + 1 - first };
   }
 
-  /** As {@link sharedEnd}. */
   sharedEnd(replid: string): number | null {
     return sharedEnd(this.current, replid);
   }
@@ -125,7 +123,7 @@ export class History {
     return this.loaded;
   }
 
-  /** Forgets the loaded position, because the dataset changes or a replica is about to learn the new replication id. */
+  /** Called when the dataset changes, or when a replica is about to learn the new replication id. */
   forgetLoaded(): void {
     this.loaded = null;
   }

@@ -24,25 +24,23 @@ export const NO_REPLICATION_ID = '0'.repeat(40);
 /** The offset before the first byte. */
 export const START = 0 as Offset;
 
-/** Validates an offset. Anything but a safe integer is rejected, because additions to it can have no effect. */
+/** Rejects anything but a safe integer, because additions to a larger number can have no effect. */
 export function toOffset(value: number): Offset {
   if (!Number.isSafeInteger(value)) throw new RangeError(`replication offset out of range: ${value}`);
   return value as Offset;
 }
 
-/** The position after `bytes` further bytes. */
 export function advance(offset: Offset, bytes: number): Offset {
   return toOffset(offset + bytes);
 }
 
 const REPLICATION_ID = /^[0-9a-zA-Z]{40}$/;
 
-/** Parses a replication id from a peer or a file; null when it is invalid. */
 export function parseReplicationId(text: string): ReplicationId | null {
   return REPLICATION_ID.test(text) ? (text as ReplicationId) : null;
 }
 
-/** Creates an id for a new history. `hex` returns that many random hexadecimal characters. */
+/** @param hex returns that many random hexadecimal characters */
 export function randomReplicationId(hex: (length: number) => string): ReplicationId {
   return hex(40) as ReplicationId;
 }

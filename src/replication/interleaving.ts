@@ -18,7 +18,6 @@ export const enum Channel {
 
 const HEADER_BYTES = 5;
 
-/** The header of a frame: its channel and its length. */
 export function frameHeader(channel: Channel, lengthBytes: number): Buffer {
   const header = Buffer.allocUnsafe(HEADER_BYTES);
   header.writeUInt32BE(lengthBytes, header.writeUInt8(channel));
@@ -45,7 +44,7 @@ export class ChannelSplitter {
 
   constructor(private readonly sink: ChannelSink) {}
 
-  /** Consumes bytes from the master. The chunk may be reused when this method returns. */
+  /** The chunk may be reused when this method returns. */
   push(chunk: Buffer): void {
     for (let at = 0; at < chunk.length && !this.isStopped;) {
       if (this.remainingBytes === 0) {

@@ -32,7 +32,7 @@ const EVERY_VALKEY: readonly LimitedKind[] = ['valkey8', 'valkey9'];
 const MAX_FIELD_EXPIRY_MS = 2 ** 46 - 1;
 const MAX_LOGGED_KEY_LENGTH = 128;
 
-/** The writes that Redis 7.0 lacks. No stock server gets one whose declaration names none. */
+/** The writes that Redis 7.0 lacks. A write whose declaration names no stock server is sent to none. */
 const NEWER_WRITES = dataCommands.filter(
   ({ flags, since }) => flags.includes('write') && Number.parseFloat(since) > 7,
 );
@@ -87,7 +87,7 @@ for (const [name, rule] of Object.entries(RULES)) {
 export class NewerCommands {
   private readonly request = new Request();
 
-  /** @param bytes has one command in canonical RESP from `start` to `end` @returns null if every replica executes it */
+  /** Returns null if every replica can execute the command, which lies in canonical RESP from `start` to `end`. */
   find(bytes: Buffer, start: number, end: number): NewerCommand | null {
     let at = start + 2;
     while (bytes[at] !== CR) at++;
@@ -210,7 +210,6 @@ function isOneOf(request: Request, index: number, keywords: readonly string[]): 
   return false;
 }
 
-/** The index of the first argument from `from` on that equals the keyword, or -1. */
 function indexOf(request: Request, from: number, keyword: string): number {
   for (let i = from; i < request.count; i++) if (request.isWord(i, keyword)) return i;
   return -1;

@@ -41,7 +41,6 @@ export class OutgoingStream implements PropagationSink {
   private selected = NONE;
   private readonly selectCommands: Buffer[] = [];
 
-  /** @param onAppend called after every append */
   constructor(private readonly onAppend: () => void) {}
 
   get backlog(): Backlog | null {
@@ -85,7 +84,7 @@ export class OutgoingStream implements PropagationSink {
     this.onNewBacklog();
   }
 
-  /** Stops keeping the stream. No cursor may be open. */
+  /** No cursor may be open. */
   dropBacklog(): void {
     this.offsetWithoutBacklog = this.offset;
     this.currentBacklog?.abandon();
@@ -144,7 +143,6 @@ export class OutgoingStream implements PropagationSink {
     this.appendControlCommand(PING);
   }
 
-  /** Asks all replicas to acknowledge their offsets. */
   appendAckRequest(): void {
     this.appendControlCommand(GETACK);
   }

@@ -59,7 +59,6 @@ import { TurnEndWork } from './turn-end-work.js';
 import type { AcknowledgedWrite } from '../engine/persistence/aof/watermark.js';
 import { Consistency } from './consistency/consistency.js';
 
-/** The components of the server that replication works with. */
 export interface ReplicationDependencies {
   readonly server: Server;
   readonly persistence: Persistence;
@@ -71,7 +70,6 @@ export interface ReplicationDependencies {
 const LAST_RESORT_PRIORITY = 2 ** 31 - 1;
 
 export class Replication {
-  /** Called for every event of a replica's dataset. */
   readonly datasetListeners: ((event: DatasetEvent) => void)[] = [];
   readonly history: History;
   readonly translated: TranslatedHistory;
@@ -213,7 +211,6 @@ export class Replication {
     return this.serverRole.effects.misdirectedClients;
   }
 
-  /** This server's role as a replica; null for a master. */
   get role(): ReplicaRole | null {
     return this.serverRole.asReplica;
   }
@@ -227,17 +224,15 @@ export class Replication {
     return this.guard.allowsLeaving(this.role?.link.isUp === true);
   }
 
-  /** The present position in the stream, for a snapshot; null when no replica could resume from that snapshot. */
+  /** Null when no replica could resume from a snapshot taken now. */
   get streamPosition(): StreamPosition | null {
     return this.serverRole.streamPosition;
   }
 
-  /** The offset up to which this server has applied the stream; 0 for a replica without a dataset of its master. */
   get processedOffset(): number {
     return this.serverRole.processedOffset;
   }
 
-  /** Why this replica must not be promoted; null without such a reason. */
   get datasetDefect(): DatasetDefect | null {
     return this.serverRole.datasetDefect;
   }
@@ -277,7 +272,6 @@ export class Replication {
     return { replid: (resumable.findLast((each) => each.end >= end) ?? resumable[0]).replid, end };
   }
 
-  /** As {@link ServerRole.follow}. */
   follow(target: FailoverTarget, assignment: Assignment = 'failover'): void {
     this.serverRole.follow(target, assignment);
   }
@@ -288,7 +282,6 @@ export class Replication {
     return this.role?.synchroniseAgain() === true || hasOverridden;
   }
 
-  /** Makes this server a master with its present dataset. */
   promote(): void {
     this.serverRole.promote();
   }
@@ -342,12 +335,10 @@ export class Replication {
     this.group.close();
   }
 
-  /** As {@link ServerRole.adoptGroupPosition}. */
   adoptGroupPosition(): void {
     this.serverRole.adoptGroupPosition();
   }
 
-  /** The error text if a client with these options cannot synchronise now; otherwise null. */
   syncRefusal({ catchUpPosition }: ReplconfOptions): string | null {
     if (this.failover.isActive) return "NOMASTERLINK Can't SYNC while failing over";
     if (catchUpPosition !== null) {

@@ -38,7 +38,6 @@ export function redirectGate(server: Server): Gate {
   };
 }
 
-/** The gate of `replica-read-only`, which rejects writes. */
 export function readOnlyGate(config: ServerConfig): Gate {
   return {
     rank: GateRank.ReadOnlyReplica,

@@ -95,7 +95,6 @@ export class ServerRole {
     server.config.follow(['propagation-error-behavior'], () => this.replicaRole?.onErrorBehaviorChanged());
   }
 
-  /** The role as a replica; null for a master. */
   get asReplica(): ReplicaRole | null {
     return this.replicaRole;
   }
@@ -163,7 +162,7 @@ export class ServerRole {
   }
 
   /**
-   * Makes this server a replica. It keeps and serves its dataset until it has received that of the master.
+   * This server keeps and serves its dataset until it has received that of the master.
    * @param assignment `same` if the present master has moved to this address
    */
   follow(target: FailoverTarget, assignment: Assignment): void {
@@ -213,7 +212,6 @@ export class ServerRole {
     replicaRole.beginResumePoint();
   }
 
-  /** Makes this server a master with its present dataset. */
   promote(): void {
     const { server, history, replicas, persistence, group, onChange } = this.context;
     if (this.replicaRole === null) return;

@@ -19,7 +19,7 @@ export class StreamBarriers {
   private readonly commands = new NewerCommands();
   private readonly last = new Map<ReplicaKind, Barrier>();
 
-  /** Examines the next command of the stream. @param offset the offset of its last byte */
+  /** @param offset the offset of the command's last byte */
   examine(bytes: Buffer, start: number, end: number, offset: number): void {
     const command = this.commands.find(bytes, start, end);
     if (command === null) return;
@@ -62,7 +62,7 @@ export class StreamBarriers {
     return this.last.has(kind);
   }
 
-  /** Forgets all barriers, because the stream restarts. */
+  /** Called when the stream restarts. */
   clear(): void {
     this.last.clear();
   }

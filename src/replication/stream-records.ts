@@ -1,7 +1,6 @@
 /** The records that travel in the stream as `REPLCONF CAPA text`, which stock servers ignore. */
 import type { Request } from '../base/resp/request.js';
 
-/** The prefix of a record about a slot move. */
 export const SLOT_RECORD_PREFIX = 'slot-move ';
 /** The prefix of a record about the sessions of proxies. */
 export const SESSION_RECORD_PREFIX = 'session ';
@@ -9,7 +8,6 @@ export const SESSION_RECORD_PREFIX = 'session ';
 export const MESSAGE_RECORD_PREFIX = 'message ';
 /** The prefix of the record that gives the position of the retained messages. Without a position it makes a replica drop them. */
 export const MESSAGE_BACKLOG_RECORD = `${MESSAGE_RECORD_PREFIX}backlog`;
-/** The prefix of a record that changes the state of `vedette migrate`. */
 export const MIGRATION_RECORD_PREFIX = 'migration ';
 
 export function isRecord(request: Request, prefix: string): boolean {

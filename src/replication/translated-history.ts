@@ -64,7 +64,7 @@ export class TranslatedHistory {
     }
   }
 
-  /** Ends the stream. Its replicas have been disconnected. */
+  /** The replicas of the translated stream are already disconnected. */
   close(): void {
     if (this.current !== null) this.server.propagation.removeSink(this.current.stream);
     this.current = null;

@@ -19,7 +19,6 @@ export class TurnEndWork {
     private readonly replication: Replication,
   ) {}
 
-  /** Bytes were appended to the stream. */
   readonly onStreamAppended = (): void => {
     this.server.replicationOffset = this.replication.history.offset;
     if (this.hasNewStreamBytes) return;

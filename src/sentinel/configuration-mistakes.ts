@@ -49,7 +49,7 @@ export class ConfigurationMistakes {
     return this.#announcedHosts.has(host);
   }
 
-  /** Checks a hello that has this sentinel's id, to detect another sentinel with the same id. */
+  /** Detects another sentinel that uses this sentinel's id. Called only for hellos with that id. */
   checkHello({ host, port }: Hello): void {
     const { announcedPort, periods, myId } = this.sentinel;
     if (port === announcedPort && this.#announcedHosts.has(host)) return;
@@ -95,7 +95,6 @@ export class ConfigurationMistakes {
     );
   }
 
-  /** Called with each INFO of a replica. */
   checkReplica(replica: Replica): void {
     const { master } = replica;
     if (master.failoverInProgress) return;

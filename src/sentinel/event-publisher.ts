@@ -27,7 +27,6 @@ import {
 
 /** Events for programs in the same process. */
 export interface SentinelEvents {
-  /** A step of a failover. */
   failover: (event: FailoverEvent) => void;
   /** Any published event, with the channel and payload that subscribers receive. */
   published: (channel: string, payload: string) => void;
@@ -60,7 +59,6 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
     this.on('failover', (event) => this.history.record(event));
   }
 
-  /** Publishes a step of a failover. */
   publishFailover(occurrence: FailoverOccurrence): void {
     const { clock, ledger, log, myId } = this.dependencies;
     this.#announce(
@@ -75,7 +73,6 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
     });
   }
 
-  /** Publishes any other event. */
   publish(occurrence: SentinelOccurrence): void {
     this.#announce(occurrence);
   }

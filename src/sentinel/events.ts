@@ -68,7 +68,6 @@ export type SentinelOccurrence =
 
 export type Occurrence = FailoverOccurrence | SentinelOccurrence;
 
-/** The log line and message of an event. */
 export interface Rendering {
   readonly level: LineLevel;
   /** The event's name; null if the event is only logged. */
@@ -246,7 +245,6 @@ export function disclosureOf(event: Occurrence, currentEpoch: Epoch): Disclosure
   }
 }
 
-/** Explains to the operator why no failover starts. */
 export function describeHold(reason: HoldReason): string {
   switch (reason.cause) {
     case 'no-quorum': {
@@ -265,7 +263,6 @@ export function describeHold(reason: HoldReason): string {
   }
 }
 
-/** Explains to the operator why a failover ended without a new master. */
 export function describeAbort(reason: AbortReason): string {
   switch (reason.cause) {
     case 'not-elected': {
@@ -291,7 +288,6 @@ export function describeAbort(reason: AbortReason): string {
   }
 }
 
-/** Lists why each replica is ineligible. */
 export function describeRefusals(refusals: readonly NamedRefusal[]): string {
   if (refusals.length === 0) return 'no replica is known';
   return refusals.map(({ replica, refusal }) => `${replica} ${describeRefusal(refusal)}`).join('; ');

@@ -16,7 +16,6 @@ import type { Sentinel } from './sentinel.js';
 /** The field in INFO's section `server` that marks a Vedette sentinel. */
 const EXTENDED_FIELD = 'vedette_version';
 
-/** The components of the sentinel that the extended protocol uses. */
 export type ExtendedProtocolContext = Pick<Sentinel, 'failovers' | 'mistakes' | 'myId'>;
 
 export class ExtendedProtocol {
@@ -55,12 +54,10 @@ export class ExtendedProtocol {
     }
   }
 
-  /** Another sentinel announced its candidacy. */
   onAnnouncement(master: MonitoredMaster, rival: NodeId): void {
     this.sentinel.failovers.step(master, { kind: 'rival-stands', rival });
   }
 
-  /** Another sentinel reported that its attempt is over. */
   onStandDown(master: MonitoredMaster, leader: NodeId, epoch: Epoch): void {
     this.sentinel.failovers.step(master, { kind: 'stood-down', leader, epoch });
   }

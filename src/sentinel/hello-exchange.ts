@@ -22,7 +22,6 @@ const PROBATION_HELLOS = 3;
 const MAX_UNVERIFIED_PEERS = 256;
 const LOG_INTERVAL_MS = 60_000;
 
-/** The components of the sentinel that the hello exchange uses. */
 export type HelloContext = Pick<
   Sentinel,
   | 'addPeer'
@@ -62,7 +61,6 @@ export class HelloExchange {
 
   constructor(private readonly sentinel: HelloContext) {}
 
-  /** Sends a hello to an instance if that is due. */
   runDue(instance: WatchedInstance, master: MonitoredMaster, nowMs: number): void {
     const dueMs = this.dueMs(instance);
     if (dueMs === null || nowMs < dueMs) return;
@@ -119,7 +117,6 @@ export class HelloExchange {
     instance.send('PUBLISH', [HELLO_CHANNEL, hello], discloses, null);
   }
 
-  /** Handles a received hello. Malformed ones are ignored. */
   receive(payload: string, source: HelloSource): void {
     const hello = parseHello(payload);
     if (hello === null) {

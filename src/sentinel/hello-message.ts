@@ -43,9 +43,7 @@ export function formatHello(hello: Hello): string {
   ].join(',');
 }
 
-/**
- * Reads a hello; null if it is malformed. An empty host is refused too, because it would replace a valid address.
- */
+/** An empty host counts as malformed too, because it would replace a valid address. */
 export function parseHello(payload: string): Hello | null {
   if (payload.length > MAX_HELLO_BYTES) return null;
   const fields = payload.split(',');

@@ -11,7 +11,7 @@ import type { Platform } from '../base/platform/platform.js';
 import { Alarm } from '../base/platform/alarm.js';
 import type { Instance } from './instances/instance.js';
 
-/** The earlier of two times; null means never. */
+/** Null means never. */
 export function earlier(a: number | null, b: number | null): number | null {
   if (a === null) return b;
   return b === null || a < b ? a : b;
@@ -54,7 +54,6 @@ export class InstanceScheduler<Scheduled extends Instance> {
     this.#overdue.delete(instance);
   }
 
-  /** All scheduled instances. */
   get all(): Iterable<Scheduled> {
     return this.#alarms.keys();
   }
@@ -72,12 +71,11 @@ export class InstanceScheduler<Scheduled extends Instance> {
     this.platform.timers.endOfTurn(() => this.#runWaiting());
   }
 
-  /** Runs the work of all instances, after a change of settings. */
+  /** Called after a change of settings. */
   runAllSoon(): void {
     for (const instance of this.#alarms.keys()) this.runSoon(instance);
   }
 
-  /** Runs the instance's work immediately. */
   runNow(instance: Scheduled): void {
     if (!this.#alarms.has(instance)) return;
     this.runDue(instance);

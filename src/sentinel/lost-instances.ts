@@ -77,7 +77,6 @@ export class LostInstances {
     }
   }
 
-  /** Records that the sentinel considers this address an alias of a known server. */
   recordAlias(master: MonitoredMaster, address: InstanceAddress, known: InstanceAddress): void {
     if (isNumericAddress(address.host) || address.host === known.host) return;
     const aliases = this.aliases.get(master) ?? new Map<string, Alias>();

@@ -35,11 +35,9 @@ const SIGNAL_NUMBERS: Readonly<Partial<Record<NodeJS.Signals, number>>> = {
   SIGTERM: 15,
 };
 
-/** A running or waiting script. */
 export interface ScriptJob {
   /** The path and its arguments, as bytes. */
   readonly argv: readonly string[];
-  /** How many times the script was started. */
   tries: number;
   /** The earliest start, on the monotonic clock. */
   dueMs: number;
@@ -73,7 +71,7 @@ export class ScriptRunner {
     return this.#jobs.filter(({ running }) => running !== null).length;
   }
 
-  /** Adds a script to the queue. A full queue drops its oldest waiting script. */
+  /** A full queue drops its oldest waiting script. */
   schedule(path: string, args: readonly string[]): void {
     if (this.#closed) return;
     this.#jobs.push({ argv: [path, ...args], tries: 0, dueMs: 0, running: null });

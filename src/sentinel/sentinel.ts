@@ -59,7 +59,6 @@ import { ScriptRunner } from './script-runner.js';
 import { MasterSwitcher } from './failover/master-switcher.js';
 import { Tilt, TILT_HEARTBEAT_MS } from './tilt.js';
 
-/** The dependencies from which a sentinel is made. */
 export interface SentinelDependencies {
   readonly platform: Platform;
   /** For connections to servers and other sentinels. */
@@ -169,7 +168,6 @@ export class Sentinel implements InstanceWatcher {
     this.#restore(configuration);
   }
 
-  /** Starts monitoring. */
   start(): void {
     this.store.saveAtStart();
     this.log.notice(`Sentinel ID is ${this.myId}`);
@@ -215,12 +213,11 @@ export class Sentinel implements InstanceWatcher {
     this.#scheduler.runSoon(instance);
   }
 
-  /** Sets the instance's alarm again, because something may be due earlier now. */
   rearm(instance: WatchedInstance): void {
     this.#scheduler.rearm(instance);
   }
 
-  /** Whether the instance is still monitored. A reply may arrive after its removal. */
+  /** A reply may arrive after the removal of its instance. */
   isWatched(instance: WatchedInstance): boolean {
     return this.#scheduler.has(instance);
   }
@@ -230,7 +227,6 @@ export class Sentinel implements InstanceWatcher {
     this.#scheduler.runAllSoon();
   }
 
-  /** Does what is due for an instance. */
   #runDue(instance: WatchedInstance): void {
     this.tilt.checkClock();
     const master = groupOf(instance);
@@ -254,7 +250,6 @@ export class Sentinel implements InstanceWatcher {
     this.updateAgreement(master);
   }
 
-  /** Updates the agreement on the master's failure, and continues the failover. */
   updateAgreement(master: MonitoredMaster): void {
     if (this.tilt.isActive) return;
     const change = this.#detector.updateAgreement(master, this.nowMs());
@@ -379,7 +374,7 @@ export class Sentinel implements InstanceWatcher {
     return null;
   }
 
-  /** Begins to monitor a master. The name must be free. */
+  /** The name must not be in use. */
   monitor(name: string, address: InstanceAddress, settings: MasterSettings): MonitoredMaster {
     const master = this.#addMaster(name, address, settings);
     this.#publishMonitoring(master);

@@ -7,7 +7,6 @@
 import type { Clock } from '../base/platform/platform.js';
 import type { Periods } from './periods.js';
 
-/** How often the clock is checked. */
 export const TILT_HEARTBEAT_MS = 100;
 
 export class Tilt {
@@ -31,7 +30,7 @@ export class Tilt {
     return this.#sinceMs === null ? null : this.clock.monotonicMs() - this.#sinceMs;
   }
 
-  /** Checks the clock. Called regularly, and before each decision that depends on time. */
+  /** Called regularly, and before each decision that depends on time. */
   checkClock(): void {
     const wallMs = this.clock.nowMs();
     const sinceLastMs = wallMs - this.#lastWallMs;

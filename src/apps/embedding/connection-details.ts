@@ -103,8 +103,8 @@ export function nodeRedisSentinelOptions(
 }
 
 /**
- * With these options the client retries a command for a failed master until even a slow failover has ended. By default ioredis gives up
- * after 16 attempts, 100 ms apart, which is about the duration of a failover without complications.
+ * Makes the client retry a command until even a slow failover has ended. By default ioredis gives up after 16 attempts, 100 ms apart, which
+ * is about the duration of a failover without complications.
  */
 export function ioredisClusterArguments(
   nodes: readonly HostAndPort[],

@@ -30,7 +30,6 @@ import { SpawnOverride } from './spawn-override.js';
 export interface EmbeddedPlatformOptions {
   /** Use real files instead of files in memory. */
   readonly hasFiles: boolean;
-  /** Called for each line of each member's log. */
   readonly onLogLine: (member: string, line: string) => void;
   readonly onFailoverEvent: (member: string, event: FailoverEvent) => void;
 }

@@ -8,7 +8,6 @@ import { checkedList, parseMemberName, type MemberList } from '../../member/mode
 import type { ProxyMachine } from '../../member/model/settings.js';
 import { presentPassword, type RunningProxy } from './started-proxy.js';
 
-/** @throws TypeError */
 export function memberListOf(members: readonly string[], isCluster: boolean): MemberList {
   if (members.length === 0) throw new TypeError('startProxy needs at least one name in the option members');
   // Checked first, because the error for an invalid name quotes the name, and a URL may contain a password.

@@ -195,7 +195,6 @@ function settingsOf(platform: Platform, options: AnyProxyOptions): ProxySettings
   };
 }
 
-/** {@link startProxy} on a given platform. */
 export async function startProxyOn(platform: Platform, options: AnyProxyOptions): Promise<StartedProxy> {
   const { tls: serverTls, sentinelTls, log } = options;
   const settings = settingsOf(platform, options);

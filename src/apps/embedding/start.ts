@@ -45,7 +45,6 @@ export async function startServer(given: ServerOptions = {}): Promise<StartedSer
   return startServerOn(testPlatform(), readOptions('startServer', given, SERVER_OPTIONS));
 }
 
-/** {@link startServer} on a given platform. */
 export function startServerOn(platform: Platform, options: ServerOptions = {}): Promise<StartedServer> {
   return inEnvironment(platform, options, async (environment) => {
     const single = {
@@ -145,7 +144,6 @@ async function inEnvironment<Started>(
   }
 }
 
-/** The reason why no topology can start in this program, or null. */
 function whyNoStart({ disk }: Platform, { processes = false }: CommonOptions): string | null {
   const refusal = whyNoServers(!processes);
   if (refusal !== null) return refusal;

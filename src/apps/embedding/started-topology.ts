@@ -126,7 +126,6 @@ export abstract class StartedTopology {
     await this.stop();
   }
 
-  /** The public object for a member. */
   protected handleOf(member: Member): TopologyMember {
     return this.members[this.topology.members.indexOf(member)]!;
   }

@@ -22,12 +22,10 @@ const TURNS_TO_CLOSE = 3;
 
 export class TopologyEnvironment {
   readonly timeline: Timeline;
-  /** The settings for starting a topology in this environment. */
   readonly topologyOptions: TopologySettings;
   /** The platform of the members. */
   readonly platform: Platform;
   private readonly links: LinkFaults | null;
-  /** Whether the members' files are in memory. */
   private readonly isInMemory: boolean;
   private exported: { readonly directory: string; readonly files: Readonly<TlsCertificates> } | null = null;
   private readonly ports: ReservedPorts;

@@ -75,7 +75,7 @@ export function resumedConfiguration(
   return changed.filter((line) => line !== '');
 }
 
-/** Formats values that are keyed by directive as configuration lines. A null value yields no line. */
+/** A null value yields no line. */
 export function linesWith(values: Readonly<Record<string, string | null>>): string[] {
   return Object.entries(values).flatMap(([directive, value]) =>
     value === null ? [] : `${directive} ${value}`,

@@ -16,15 +16,13 @@ export function acknowledgementsFor(serverCount: number): number {
   );
 }
 
-/** The lines for each server's configuration. */
 export function durableDirectives(isDurable: boolean | undefined, serverCount: number): readonly string[] {
   return isDurable === true ? [`${ACKNOWLEDGEMENTS} ${acknowledgementsFor(serverCount)}`] : [];
 }
 
 /**
- * Returns the first problem with the membership of a durable group, or null if all these servers are members or are not in durable mode.
- * Until a replica is a member, its acknowledgements do not count, and during a membership change the group may need a server that has just
- * left.
+ * Checks that all these servers are members of their durable group, or are not in durable mode. Until a replica is a member, its
+ * acknowledgements do not count, and during a membership change the group may need a server that has just left.
  */
 export async function membershipProblem(servers: readonly Member[]): Promise<string | null> {
   for (const server of servers.filter(isDurable)) {
@@ -48,7 +46,7 @@ export async function acknowledgingProblem(master: Member): Promise<string | nul
     : `${master.name} has ${count} of ${needed} replicas that it needs for writes`;
 }
 
-/** Like {@link membershipProblem}, and the group has no other members. */
+/** Like {@link membershipProblem}, but also checks that the group has no other members. */
 export async function durableGroupProblem(servers: readonly Member[]): Promise<string | null> {
   for (const server of servers.filter(isDurable)) {
     const count = await server.info('durable_members', 'replication');

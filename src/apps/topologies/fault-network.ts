@@ -39,9 +39,7 @@ export interface Exposure {
 
 /** Sees the data of one client's connection, and returns the bytes to pass on. */
 export interface Tap {
-  /** Called with the bytes that the client has sent. */
   fromClient(bytes: Buffer): Buffer;
-  /** Called with the bytes that the client is about to receive. */
   toClient(bytes: Buffer): Buffer;
   /** Called when the client has closed the connection, or is notified of its close. */
   close(): void;
@@ -115,7 +113,7 @@ export class FaultNetwork {
     return this.canApplyFaults ? this.hostOfMember(name) : null;
   }
 
-  /** Relays connections to this port to the member, unless that is done already. */
+  /** Relays connections to this port to the member. Does nothing if the port already has a relay. */
   async relay(member: Party, port: number): Promise<void> {
     if (this.listeners.has(port)) return;
     const target = { host: this.hostOfMember(member), port };
@@ -136,16 +134,13 @@ export class FaultNetwork {
     };
   }
 
-  /**
-   * Relays connections from other machines to a listener on 127.0.0.1 that is no member.
-   * @returns its address for clients
-   */
+  /** Relays connections from other machines to a listener on 127.0.0.1 that is not a member. Returns its address for clients. */
   async expose(target: HostAndPort): Promise<HostAndPort> {
     await this.listen(this.outerHosts, target.port, CLIENTS, target);
     return { host: this.announcedHost, port: target.port };
   }
 
-  /** Relays connections to a port of 127.0.0.1 to a listener that is no member, so that they can have a tap. */
+  /** Relays a port of 127.0.0.1 to a listener that is not a member, so that its connections can have a tap. */
   forward(port: number, target: HostAndPort): Promise<void> {
     return this.listen([RELAY_HOST], port, CLIENTS, target);
   }

@@ -49,7 +49,6 @@ export interface MemberOptions {
   readonly command?: readonly [program: string, ...args: string[]];
   /** Whether the command has child processes. With `ownSession`, faults hit the children too. The command's output goes to the log file. */
   readonly isSupervisor?: boolean;
-  /** Further environment variables of the process. */
   readonly environment?: Readonly<Record<string, string>>;
 }
 
@@ -79,7 +78,7 @@ export class Member extends EventEmitter<MemberEvents> {
   readonly directory: string;
   readonly configurationFile: string;
   readonly logFile: string;
-  /** Work that belongs to each start, right after the process has been created. */
+  /** Tasks that run at each start, right after the process has been created. */
   readonly startTasks: (() => Promise<void>)[] = [];
   private child: ChildProcess | null = null;
   private isPaused = false;
@@ -113,17 +112,14 @@ export class Member extends EventEmitter<MemberEvents> {
     return this.child?.pid ?? null;
   }
 
-  /**
-   * Empties the directory of a member that is down, and writes its initial configuration again.
-   * @param extraLines lines to add to that configuration
-   */
+  /** Empties the directory of a member that is down, and rewrites its initial configuration with `extraLines` added. */
   resetDirectory(extraLines: readonly string[] = []): void {
     if (this.child !== null) throw new LabError('WRONG_STATE', `${this.name} is not down`);
     this.platform.disk.removeTreeSync(this.directory);
     this.writeConfiguration(extraLines);
   }
 
-  /** Starts the process. Resolves when the process replies to commands. */
+  /** Resolves when the process replies to commands. */
   async start(limitMs: number): Promise<void> {
     if (this.child !== null) throw new LabError('WRONG_STATE', `${this.name} is not down`);
     this.output = '';
@@ -147,7 +143,7 @@ export class Member extends EventEmitter<MemberEvents> {
     await waitUntil(this.platform, limitMs, () => this.reachabilityProblem());
   }
 
-  /** Kills the process. Resolves when the process has ended. */
+  /** Resolves when the process has exited. */
   kill(): Promise<void> {
     const { child } = this;
     if (child === null) return Promise.resolve();
@@ -221,12 +217,10 @@ export class Member extends EventEmitter<MemberEvents> {
     );
   }
 
-  /** The value of a field of INFO; undefined if there is no such field. */
   async info(field: string, section: string): Promise<string | undefined> {
     return infoFields(await this.call('INFO', section)).get(field);
   }
 
-  /** The current content of the log file, as text. */
   readLog(): string {
     if (this.platform.disk.statusSync(this.logFile) === null) return '';
     return this.platform.disk.readFileSync(this.logFile).toString('utf8');

@@ -56,7 +56,7 @@ export class ProcessGuard {
     this.shell ??= this.start();
   }
 
-  /** Options for the start of a guarded process. */
+  /** Spawn options for a guarded process. */
   get options(): { readonly announcedTo?: ChildProcess } {
     this.open();
     return this.shell === null ? {} : { announcedTo: this.shell };

@@ -6,10 +6,7 @@ export function valueOf(lines: readonly string[], directive: string): string | n
   return lines.map((line) => pattern.exec(line)?.[1] ?? null).findLast((value) => value !== null) ?? null;
 }
 
-/**
- * Returns the lines with the directive set to this value.
- * @param value null removes the line
- */
+/** A null value removes the directive's line. */
 export function withValue(lines: readonly string[], directive: string, value: string | null): string[] {
   const pattern = lineWith(directive);
   const others = lines.filter((line) => !pattern.test(line));

@@ -9,7 +9,6 @@ import { CONFIGURATION_FILE } from './member.js';
 export interface SavedMember {
   readonly directory: string;
   readonly port: number;
-  /** Whether the member listens for TLS connections. */
   readonly hasTls: boolean;
   /** The lines of the member's configuration file. */
   readonly lines: readonly string[];
@@ -27,7 +26,6 @@ export interface SavedCluster {
   readonly nodes: readonly SavedMember[];
   /** The number of masters with slots. */
   readonly masterCount: number;
-  /** The masters, each with its replicas. */
   readonly shards: readonly { readonly master: SavedMember; readonly replicas: readonly SavedMember[] }[];
 }
 

@@ -67,7 +67,6 @@ export interface SentinelTopologySettings extends TopologySettings {
   readonly kept?: SavedSentinelTopology;
 }
 
-/** Difference between the ports of a server and of a sentinel. */
 export const SENTINEL_PORT_DISTANCE = 20_000;
 export const DEFAULT_FAILOVER_TIMEOUT_MS = 10_000;
 const DEFAULTS = { downAfterMs: 1000, parallelSyncs: 1 };
@@ -97,7 +96,6 @@ export class SentinelTopology extends Topology {
   /** The first server is the master at the start, unless the topology continues an earlier run. */
   readonly servers: readonly Member[];
   readonly sentinels: readonly Member[];
-  /** The master at the start. */
   readonly firstMaster: Member;
   /** Null without `proxyPort`. The proxy keeps running when the members are restarted. */
   proxy: TopologyProxy | null = null;
@@ -323,10 +321,7 @@ export class SentinelTopology extends Topology {
   }
 }
 
-/**
- * Chooses the ports.
- * @throws LabError PORT_IN_USE with all ports that are in use, before anything is started
- */
+/** @throws LabError PORT_IN_USE with all ports that are in use, before anything is started */
 async function choosePorts(
   platform: Platform,
   options: SentinelTopologySettings,

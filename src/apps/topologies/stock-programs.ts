@@ -17,8 +17,8 @@ export interface Product {
 type Machine = Pick<Platform, 'disk' | 'processes'>;
 
 /**
- * Searches the directories, then the path.
- * @throws LabError NOT_STARTED if a directory has no server, or if the named one is nowhere
+ * Searches the directories, then the PATH.
+ * @throws LabError NOT_STARTED if a directory has no server, or if the named server is not found
  */
 export function findStockEngine(
   { disk, processes }: Machine,
@@ -67,7 +67,6 @@ export function productOf({ processes }: Machine, engine: Engine): Promise<Produ
   });
 }
 
-/** Whether a product has this name and at least this version. */
 export function isAtLeast(product: Product | undefined, name: string, major: number, minor: number): boolean {
   const [productMajor = 0, productMinor = 0] = product?.version.split('.').map(Number) ?? [];
   return (

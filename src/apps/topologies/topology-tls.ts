@@ -83,7 +83,7 @@ export class TopologyTls {
   }
 }
 
-/** Writes the certificates of one side to a directory. @returns their paths */
+/** Returns the paths of the files. */
 export function writeCertificates(
   disk: Disk,
   directory: string,
@@ -119,7 +119,6 @@ function makeCertificates(nowMs: number): Readonly<Record<Side, TlsCertificates>
   };
 }
 
-/** Whether all files are there and valid for a while. */
 function hasValidFiles(
   { disk, clock, tls }: Pick<Platform, 'disk' | 'clock' | 'tls'>,
   sides: readonly Readonly<TlsCertificates>[],

@@ -73,7 +73,7 @@ export interface TopologySettings {
   readonly startTimeoutMs?: number;
 }
 
-/** A username and password as text. Both are absent if no login is needed. */
+/** Both fields are text, not bytes, and are absent if no login is needed. */
 export interface Login {
   readonly username?: string;
   readonly password?: string;
@@ -194,7 +194,6 @@ export abstract class Topology {
     return this.bringUp(() => Math.max(0, endMs - clock.monotonicMs()));
   }
 
-  /** All ports on which members listen. */
   protected get ports(): readonly number[] {
     return this.members.map(({ address }) => address.port);
   }
@@ -336,7 +335,6 @@ export function linesOf(lines: Directives | undefined, index: number): readonly 
   return typeof lines === 'function' ? lines(index) : (lines ?? []);
 }
 
-/** A list of `count` copies of the same engine. */
 export function repeatEngine(engine: Engine, count: number): Engine[] {
   return Array.from({ length: count }, () => engine);
 }
@@ -349,7 +347,6 @@ export function temporaryDirectory(platform: Pick<Platform, 'processes' | 'rando
   return `${(TMPDIR || TEMP || '/tmp').replace(/\/+$/, '')}/vedette-${platform.random.hex(12)}`;
 }
 
-/** Whether a start has failed because another program has one of the ports. */
 export function isPortCollision(error: unknown): boolean {
   if (!(error instanceof LabError)) return false;
   return (

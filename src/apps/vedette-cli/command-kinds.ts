@@ -48,7 +48,6 @@ export interface SubscriptionMessage {
   readonly isShard: boolean;
 }
 
-/** Parses a message to a subscriber. Returns null for any other reply. */
 export function readSubscriptionMessage(reply: WireReply): SubscriptionMessage | null {
   if ((reply.type !== 'array' && reply.type !== 'push') || reply.items.length < 3) return null;
   const [kind, , last] = reply.items;

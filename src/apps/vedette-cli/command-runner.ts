@@ -44,7 +44,6 @@ export class CommandRunner {
   private database = 0;
   private databaseBeforeTransaction = 0;
   private inTransaction = false;
-  /** True while MONITOR prints the server's commands. */
   isMonitoring = false;
   /** The server counts subscriptions of shard channels separately. */
   private subscriptions = { global: 0, shard: 0 };
@@ -73,7 +72,7 @@ export class CommandRunner {
     return `${address}${database}${this.inTransaction ? '(TX)' : ''}${this.isSubscribed ? '(subscribed mode)' : ''}> `;
   }
 
-  /** Connects or reconnects and prints errors. With `quiet` a failed connection attempt is not printed. */
+  /** Connects or reconnects. A failure is printed unless `quiet` is set. */
   async connect(quiet = false): Promise<boolean> {
     this.disconnect();
     const { socketPath, timeoutMs } = this.settings.options;
@@ -94,7 +93,7 @@ export class CommandRunner {
     }
   }
 
-  /** Connects to another server, for the command `connect`. */
+  /** Implements the command `connect`. */
   async connectTo(host: string, port: number): Promise<void> {
     this.host = host;
     this.port = port;
@@ -201,8 +200,7 @@ export class CommandRunner {
   private async readReply(connection: WireConnection, args: readonly string[]): Promise<WireReply> {
     const verbatim = isPrintedVerbatim(args);
     const subscribing = subscribingCommand(args[0]!);
-    // The server confirms a subscription with one message for each channel, or with one message if no channel is
-    // named.
+    // The server confirms a subscription with one message per channel, or with a single message if no channel is named.
     let confirmationsDue = subscribing === null ? 0 : Math.max(1, args.length - 1);
     for (;;) {
       const reply = await connection.read();

@@ -3,10 +3,7 @@
 /** Starts to listen and returns a function that stops. May report an event immediately. */
 export type EventSource<What> = (emit: (event: What) => void) => () => void;
 
-/**
- * Resolves with the first event and stops the other listeners. If several events are ready, the order of the
- * arguments decides.
- */
+/** Resolves with the first event and stops the other listeners. If several events are ready, the argument order decides. */
 export function firstOf<What>(...sources: readonly EventSource<What>[]): Promise<What> {
   return new Promise((resolve) => {
     let settled = false;

@@ -32,7 +32,7 @@ export class History {
     return this.lines;
   }
 
-  /** Adds a line and saves the history, unless the line must not be stored. */
+  /** Also saves the history to its file. */
   add(line: string): void {
     if (!this.shouldStore(line) || this.lines.at(-1) === line) return;
     this.lines.push(line);

@@ -28,7 +28,6 @@ export interface InteractiveSettings {
   /** Replies are formatted for a terminal. */
   readonly isForTerminal: boolean;
   readonly hasColor: boolean;
-  /** Called for every line that was entered. */
   onLine(line: string): void;
 }
 
@@ -163,7 +162,6 @@ export class InteractiveSession {
   }
 }
 
-/** The output of `help` with the given arguments. */
 export async function helpText(helpLoader: HelpLoader, args: readonly string[]): Promise<string> {
   return args.length === 0 ? GENERAL_HELP : (await helpLoader.load()).text(args);
 }

@@ -4,10 +4,7 @@ import type { WireReply } from '../../base/resp/reply-reader.js';
 
 export type JsonMode = 'json' | 'quoted-json';
 
-/**
- * Formats a reply as JSON, except for an error. It becomes `error:"..."`, as in redis-cli, to distinguish it from a
- * value.
- */
+/** An error is not formatted as JSON. It becomes `error:"..."`, as in redis-cli, to distinguish it from a value. */
 export function formatJson(reply: WireReply, mode: JsonMode): string {
   switch (reply.type) {
     case 'error':

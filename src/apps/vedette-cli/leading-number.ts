@@ -8,10 +8,7 @@ export function leadingFraction(text: string): number {
   return Number.parseFloat(text) || 0;
 }
 
-/**
- * Parses an entire argument like C's `strtol`: leading blanks and a sign are allowed, and an empty argument is 0. Returns null for other
- * text.
- */
+/** Parses a whole argument like C's `strtol`: leading blanks and a sign are allowed, and an empty argument is 0. */
 export function strictInteger(text: string): number | null {
   return /^([ \t\n\v\f\r]*[+-]?[0-9]+)?$/.test(text) ? Number(text) : null;
 }

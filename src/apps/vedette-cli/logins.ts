@@ -120,10 +120,7 @@ export function loginOptions({ server, sentinel }: Logins<Password>) {
   };
 }
 
-/**
- * The password file from the flag, or else from the environment variable. A password on the command line takes precedence over the
- * variable.
- */
+/** The password file from the flag, or else from the environment variable, which a password on the command line overrides. */
 export function secretFile(
   { processes }: Machine,
   file: string | undefined,

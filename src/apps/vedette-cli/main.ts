@@ -7,7 +7,6 @@ import { runCli } from './program.js';
 /** The exit status that a shell reports for a program ended by SIGPIPE. */
 const ENDED_BY_SIGPIPE = 128 + 13;
 
-/** Runs vedette-cli with this process's arguments and ends the process. */
 export async function main(): Promise<void> {
   const platform = createNodePlatform();
   // Node ignores SIGPIPE. Without this callback, `vedette-cli --stat | head` would never end.

@@ -42,7 +42,6 @@ export interface CliOptions {
   warnsOfPassword: boolean;
   showsPushes: boolean | null;
   followsRedirections: boolean;
-  /** The options of the cluster manager. */
   readonly cluster: ClusterCommandLine;
   readonly modes: ModeOptions;
   readonly tls: TlsOptions;

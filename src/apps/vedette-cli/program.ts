@@ -28,7 +28,7 @@ import { USAGE } from './usage.js';
 const PASSWORD_WARNING =
   "Warning: Using a password with '-a' or '-u' option on the command line interface may not be safe.\n";
 
-/** Runs vedette-cli with the given arguments. Resolves to the exit status. */
+/** Resolves to the exit status. */
 export async function runCli(
   platform: Platform,
   terminal: Terminal,
@@ -64,7 +64,6 @@ function platformFor(platform: Platform, { isOn, files }: TlsOptions): Platform 
   }
 }
 
-/** @throws PasswordFileError */
 async function resolveLogins(platform: Platform, terminal: Terminal, options: CliOptions): Promise<void> {
   if (options.warnsOfPassword) terminal.writeError(PASSWORD_WARNING);
   const typed = options.promptsForPassword && {

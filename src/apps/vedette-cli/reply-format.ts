@@ -16,11 +16,7 @@ export interface FormatOptions {
   readonly replyDelimiter: string;
 }
 
-/**
- * Formats one reply for the standard output.
- * @param verbatim true for commands with readable text as their reply, such as INFO; it is printed as it is in every
- * mode
- */
+/** @param verbatim true for a reply that is readable text, such as that of INFO, and is printed unchanged in every mode */
 export function formatReply(reply: WireReply, options: FormatOptions, verbatim = false): string {
   if (verbatim) return formatRaw(reply, options.elementDelimiter);
   switch (options.mode) {
@@ -168,7 +164,7 @@ function formatCsv(reply: WireReply): string {
   }
 }
 
-/** Formats the push for invalidated keys for a terminal. Returns null for any other reply. */
+/** Formats an invalidation push for a terminal; null for any other reply. */
 export function formatInvalidation(reply: WireReply): string | null {
   if (reply.type !== 'push' || reply.items.length !== 2) return null;
   const [kind, keys] = reply.items;

@@ -29,7 +29,6 @@ export async function connectToServer(
 }
 
 export interface ConnectionState {
-  /** The selected database. */
   readonly database: number;
   /** The error of a refused command, as bytes; null when there was none. */
   readonly error: string | null;
@@ -73,7 +72,7 @@ async function logIn(
   return first?.text ?? null;
 }
 
-/** Selects a database. Returns null or the server's error. */
+/** Returns the server's error, or null. */
 export async function select(connection: WireConnection, database: number): Promise<string | null> {
   const reply: WireReply = await connection.ask(['SELECT', String(database)]);
   return reply.type === 'error' ? `SELECT ${database} failed: ${reply.text}` : null;

@@ -13,7 +13,6 @@ export class SnapshotFile implements SnapshotTarget {
     private readonly file: FileHandle,
   ) {}
 
-  /** @throws the system's error (as a rejection) */
   static async create(
     platform: Pick<Platform, 'disk' | 'processes' | 'random'>,
     path: string,
@@ -30,7 +29,7 @@ export class SnapshotFile implements SnapshotTarget {
     this.file.write(bytes, done);
   }
 
-  /** Makes the file durable and renames it. @throws the system's error (as a rejection) */
+  /** Syncs the file and gives it its final name. */
   async publish(): Promise<void> {
     const { disk, file } = this;
     await promised<void>((done) => file.sync((error) => done(error)));
@@ -38,7 +37,6 @@ export class SnapshotFile implements SnapshotTarget {
     await promised<void>((done) => disk.rename(this.temporaryPath, this.path, (error) => done(error)));
   }
 
-  /** Closes and deletes the temporary file. */
   discard(): void {
     this.file.close(() => this.disk.unlink(this.temporaryPath, () => undefined));
   }

@@ -44,7 +44,6 @@ export function commonLogin(addresses: readonly AddressArgument[]): AddressArgum
   return first;
 }
 
-/** Puts a bare IPv6 address into brackets. */
 export function bracketed(host: string): string {
   return /^[0-9a-f]*:[0-9a-f]*:[^@]*$/i.test(host) ? `[${host}]` : host;
 }

@@ -93,7 +93,7 @@ export function addUrlHook(
   });
 }
 
-/** The members of a command with these options; none if it names other instances. */
+/** Empty if the command line names other kinds of instances than members. */
 export function membersOf(command: Command): MemberName[] {
   return command.args.map((name) => parseMemberName(name));
 }

@@ -35,7 +35,6 @@ type Seeds = Pick<TargetFlags, 'sentinel' | 'cluster'>;
 
 const DEFAULT_NAME = 'mymaster';
 
-/** @param onStatus gets the exit status */
 export function addDiscoverCommand(
   program: Command,
   platform: Platform,

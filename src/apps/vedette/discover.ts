@@ -16,7 +16,6 @@ import type { Screen } from './screen.js';
 import { untilTerminationSignal } from './signals.js';
 
 export interface DiscoverSettings {
-  /** Continue and print each change. */
   readonly watch: boolean;
 }
 

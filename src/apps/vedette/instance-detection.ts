@@ -40,10 +40,7 @@ const REFUSAL = /^(?:NOAUTH|WRONGPASS|NOPERM|DENIED|BUSY|ERR max number of clien
 /** A server that has reached maxclients resets the connection, which can discard its reply. */
 const CLOSED_BY_SERVER = ['CLOSED', 'ECONNRESET', 'EPIPE'];
 
-/**
- * Detects the kind of a server: its mode if `vedette serve` does not run it, `managed` for a member's server, or `proxy` for a member's
- * proxy. Null if it does not respond.
- */
+/** Returns the server's mode, `managed` for a member's server, or `proxy` for a member's proxy. Null if it does not respond. */
 export async function serverKind(
   platform: ClientPlatform,
   address: HostAndPort,

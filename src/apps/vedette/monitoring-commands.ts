@@ -16,7 +16,6 @@ interface PrintFlags extends TargetFlags {
   readonly harden?: true;
 }
 
-/** @param onStatus gets the exit status */
 export function addMonitoringCommands(
   program: Command,
   platform: Platform,

@@ -10,7 +10,7 @@ import { parseAddressArguments } from './address-argument.js';
 export const SENTINEL_PORT = 26379;
 export const SERVER_PORT = 6379;
 
-/** The maximum for durations, which is a little less than half of the maximum delay of a Node timer. */
+/** A little less than half of the maximum delay of a Node timer. */
 const MAX_DURATION_MS = 999_999_999;
 
 export const ENGINE_NAMES = ['vedette', ...STOCK_NAMES] as const;
@@ -35,7 +35,7 @@ export function millisecondsFrom(minMs: number): (text: string) => number {
   };
 }
 
-/** Parses a time that needs its unit into milliseconds. */
+/** Returns milliseconds. The unit is required. */
 export function parseDuration(text: string): number {
   const ms = durationMs(text) ?? 0;
   if (ms === 0) throw new InvalidArgumentError('It must be a duration such as 30m, 6h or 7d.');
@@ -51,7 +51,7 @@ export function portNumber(text: string): number {
   return portFrom(1, text);
 }
 
-/** Parses a port, where 0 means any free port. */
+/** 0 means any free port. */
 export function portOrFree(text: string): number {
   return portFrom(0, text);
 }
@@ -83,7 +83,6 @@ export function addressesWithPort(
   };
 }
 
-/** Parses an option that takes no list. */
 export function oneAddressWithPort(defaultPort: number): (text: string) => readonly HostAndPort[] {
   return (text) => {
     const addresses = addressesWithPort(defaultPort)(text);

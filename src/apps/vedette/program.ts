@@ -18,7 +18,7 @@ const EXAMPLE = `Start a group on this machine, and kill its master in the dashb
   vedette up sentinel --demo --watch
 `;
 
-/** Runs `vedette` with its command-line arguments. Resolves to the exit status. */
+/** Resolves to the exit status. */
 export function runVedette(platform: Platform, terminal: Terminal, args: readonly string[]): Promise<number> {
   return runCommandLine(terminal, args, (program, onStatus) => {
     program.addHelpText('before', EXAMPLE);

@@ -175,7 +175,7 @@ export function checkProxyFlags(command: Command): void {
       );
 }
 
-/** Only the settings that a flag gives, because the defaults depend on the kind of servers. */
+/** Returns only the settings that a flag gives, because the defaults depend on the kind of servers. */
 export function proxySettings(flags: ProxyFlags): ProxySettings {
   const isYes = (value?: YesOrNo): boolean | undefined => value && value === 'yes';
   const settings: ProxySettings = {

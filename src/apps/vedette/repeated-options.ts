@@ -9,9 +9,7 @@ const DATA_SELECTING_OPTIONS: ReadonlySet<string> = new Set([
   ...['backup', 'backup-keep', 'dir', 'config', 'sentinel-config', 'members', 'witness'],
 ]);
 
-/**
- * Makes a command and its subcommands refuse two different values for an option that selects data, unless the option collects its values.
- */
+/** Applies to subcommands too. An option may repeat the same value, and options that collect their values are exempt. */
 export function refuseRepeatedOptions(command: Command): void {
   for (const option of command.options) {
     if (!DATA_SELECTING_OPTIONS.has(option.name()) || option.description.includes('may be repeated'))

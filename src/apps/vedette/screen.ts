@@ -43,7 +43,6 @@ export class Screen {
     this.line(' '.repeat(columns) + wrap(text, columns));
   }
 
-  /** Prints a name and its values. */
   field(name: string, ...values: readonly string[]): void {
     const indent = FIELD_INDENT + FIELD_NAME_WIDTH;
     this.line(`${' '.repeat(FIELD_INDENT)}${name.padEnd(FIELD_NAME_WIDTH)}${wrap(values.join(' '), indent)}`);

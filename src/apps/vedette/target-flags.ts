@@ -134,7 +134,6 @@ function accessToSeeds(platform: Platform, flags: TargetFlags, seeds: readonly H
   return { machine: platformFor(platform, flags, log), target, cli: cliArgs(platform, flags) };
 }
 
-/** See {@link accessFrom}. */
 export async function accessToMembers(
   platform: Platform,
   flags: TargetFlags,

@@ -2,7 +2,6 @@
 import { maxOf, sum } from '../../base/platform/arrays.js';
 
 export const COLUMNS = 80;
-/** Between the columns of a table. */
 export const GAP = '  ';
 const COLOR_CODES = /\x1b\[[0-9;]*m/g;
 const NO_BREAK_SPACE = '\u00a0';
@@ -44,7 +43,6 @@ export function columnWidths(rows: Rows, partsOf = (cell: string): string[] => [
   );
 }
 
-/** One line for each row. */
 export function formatTable(
   rows: Rows,
   widths = columnWidths(rows),

@@ -95,7 +95,6 @@ export function urlOf(address: string, password: string | undefined, hasTls = fa
   return `${hasTls ? 'rediss' : 'redis'}://${login}${address}`;
 }
 
-/** The addresses of members, as text. */
 export function addressesOf(members: readonly Member[]): string[] {
   return members.map(({ announced }) => formatAddress(announced));
 }

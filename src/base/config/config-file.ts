@@ -22,7 +22,7 @@ import { findConflict } from './conflicts.js';
 import { DIRECTIVES } from './directives/index.js';
 import type { DirectiveName } from './directives/index.js';
 
-/** The sources of the configuration. Later ones override earlier ones. */
+/** Later sources override earlier ones. */
 export interface ConfigSources {
   /** Absolute path of the file. */
   readonly path: string | null;
@@ -119,7 +119,7 @@ class ConfigReader implements LoadedLines {
     this.onError(configError);
   }
 
-  /** Reads the lines of one file. `openFiles` are the files that include it, outermost first. */
+  /** `openFiles` are the files that include this one, outermost first. */
   readLines(text: string, openFiles: readonly string[], includedFrom: string | null): void {
     text.split('\n').forEach((rawLine, index) => {
       const line = trimLine(rawLine);
@@ -139,7 +139,7 @@ class ConfigReader implements LoadedLines {
     });
   }
 
-  /** Reads one line. Returns the reason if it cannot be accepted. */
+  /** Returns the reason if the line cannot be accepted. */
   private readLine(line: ConfigLine, openFiles: readonly string[]): string | null {
     const [name = '', ...args] = line.args;
     const directive = directiveNameOf(name);

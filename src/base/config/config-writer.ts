@@ -17,7 +17,6 @@ import { textOfFile } from './file-text.js';
 import { directiveNameOf } from './server-config.js';
 import type { ConfigMode, ServerConfig } from './server-config.js';
 
-/** The disk operations that a rewrite needs. */
 export type WritableDisk = Pick<
   Disk,
   'readFileSync' | 'replaceFile' | 'replaceFileSync' | 'statusSync' | 'isWritableSync'
@@ -29,7 +28,7 @@ export type RewriteCallback = (problem: string | null) => void;
 /** First words of lines that are not in the table of directives. */
 const OTHER_OPTIONS: ReadonlySet<string> = new Set(['include', 'rename-command', 'user', 'loadmodule']);
 
-/** Second names of sentinel options. Their lines are replaced by lines with the name that all servers read. */
+/** Lines with these aliases are replaced by lines with the name that all servers read. */
 const SENTINEL_ALIASES: Readonly<Record<string, string>> = {
   'known-slave': 'known-replica',
   'primary-reboot-down-after-period': 'master-reboot-down-after-period',
@@ -56,7 +55,7 @@ export function optionOfLine(mode: ConfigMode): OptionOfLine {
   };
 }
 
-/** The new text of the file. `force` writes every directive, even with its default value. */
+/** `force` writes every directive, even with its default value. */
 export function composeConfigText(config: ServerConfig, oldText: string, force = false): string {
   return rewriteConfigText(oldText, config.rewriteLines(), optionOfLine(config.mode), force);
 }
@@ -130,10 +129,7 @@ export class ConfigWriter {
     return path !== null && this.disk.isWritableSync(path);
   }
 
-  /**
-   * Makes the next rewrite write the file even if its text is the same. The result shows whether the file can be
-   * written.
-   */
+  /** Makes the next rewrite write the file even if its text is unchanged, which shows whether the file is writable. */
   requireWrite(): void {
     this.isWriteRequired = true;
   }
@@ -174,7 +170,7 @@ export class ConfigWriter {
     });
   }
 
-  /** Reads the file synchronously. It is small and recently written, so it is in the system's cache. */
+  /** A synchronous read is cheap here, because the file is small and recently written, so it is in the page cache. */
   private readText(path: string): OldText {
     try {
       const exists = this.disk.statusSync(path) !== null;

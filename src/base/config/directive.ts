@@ -9,9 +9,7 @@
 /** The result of parsing a value: the value, or the reason for its refusal (the end of Redis's error text). */
 export type Parsed<Value> = { readonly value: Value } | { readonly refusal: string };
 
-/** The context in which a value is parsed. */
 export interface ParseContext<Value> {
-  /** The current value. */
   readonly present: Value;
   /** Whether an earlier line of the same load has set this directive. `save` lines accumulate. */
   readonly repeated: boolean;
@@ -21,7 +19,6 @@ export interface ParseContext<Value> {
   changeDirectory(path: string): Parsed<string>;
 }
 
-/** A line that CONFIG REWRITE writes for a directive. */
 export interface RewriteLine {
   readonly text: string;
   /** Write the line even if the file has no line of this option, because the value is not the default. */
@@ -101,11 +98,9 @@ export interface Directive<Value> extends Traits {
   readonly defaultValue: Value;
 }
 
-/** A part of the table: directives by name. */
 // oxlint-disable-next-line typescript/no-explicit-any -- a table of directives of all value types
 export type DirectiveTable = Readonly<Record<string, Directive<any>>>;
 
-/** The values of a table of directives, by name. */
 export type ValuesOf<Table extends DirectiveTable> = {
   -readonly [Name in keyof Table]: Table[Name] extends Directive<infer Value> ? Value : never;
 };

@@ -5,7 +5,6 @@ import { isUtf8 } from './file-text.js';
 import { withoutPasswords } from './password-redaction.js';
 import { REDIS_VERSION } from './version.js';
 
-/** A line of the configuration and its location. */
 export interface ConfigLine {
   /** The arguments of the line, the first one in lower case. */
   readonly args: readonly string[];
@@ -47,7 +46,6 @@ function decodeForDisplay(bytes: string): string {
   return isUtf8(bytes) ? textFromBytes(bytes) : bytes;
 }
 
-/** A configuration file that cannot be read. */
 export class ConfigFileUnreadable extends Error {
   override readonly name = 'ConfigFileUnreadable';
 

@@ -4,7 +4,6 @@ import type { Disk } from '../platform/platform.js';
 import { compareBytes } from '../resp/ascii.js';
 import { matchesGlob } from '../resp/glob.js';
 
-/** The disk operations that reading a configuration needs. */
 export type ReadableDisk = Pick<
   Disk,
   'readFileSync' | 'appendFileSync' | 'statusSync' | 'listDirectorySync' | 'absolutePath'

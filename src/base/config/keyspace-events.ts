@@ -6,7 +6,6 @@
 import { accepted, refused } from './directive.js';
 import type { Directive, Parsed } from './directive.js';
 
-/** The bits of `notify-keyspace-events`. */
 export const KeyspaceEvents = {
   /** Publish on `__keyspace@<db>__:<key>`. */
   Keyspace: 1 << 0,

@@ -5,7 +5,6 @@ import type { Disk } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import { textOfFile } from './file-text.js';
 
-/** A password file cannot be read. */
 export class PasswordFileError extends Error {
   override readonly name = 'PasswordFileError';
 }

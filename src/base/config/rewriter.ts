@@ -69,7 +69,6 @@ class OldFile {
   readonly positionsOf = new Map<string, number[]>();
   private isSigned = false;
 
-  /** Adds a line of the old file. */
   keep(line: string, option: string | null): void {
     if (line === REWRITE_SIGNATURE) this.isSigned = true;
     if (option !== null) {

@@ -37,11 +37,9 @@ export type ConfigSubscriber<Name extends DirectiveName> = (
  */
 export type Applier = (changed: ReadonlySet<DirectiveName>, done: (problem: string | null) => void) => void;
 
-/** The permissions of the client that sends CONFIG SET. */
 export interface SetPermissions {
   /** `enable-protected-configs` allows this client to change protected directives. */
   readonly protectedAllowed: boolean;
-  /** Whether a dataset is being loaded. */
   readonly loading: boolean;
 }
 
@@ -87,7 +85,7 @@ function namesOfTable(): ReadonlyMap<string, NamedDirective> {
 
 const BY_NAME = namesOfTable();
 
-/** Finds the newer name of a directive from any of its names, in any case. Returns null for an unknown name. */
+/** Accepts an alias, and ignores case. Returns the newer name, or null for an unknown one. */
 export function directiveNameOf(name: string): DirectiveName | null {
   return BY_NAME.get(toLowerAscii(name))?.name ?? null;
 }
@@ -226,7 +224,6 @@ export class ServerConfig {
     return type.formatComplete?.(this.settable[name]) ?? type.format(this.settable[name]);
   }
 
-  /** The directives that included files have set. */
   get includedNames(): DirectiveName[] {
     return [...this.includedValues.keys()];
   }

@@ -101,7 +101,6 @@ export function bindAddresses(
   };
 }
 
-/** The address of this server's master. */
 export interface MasterAddress {
   readonly host: string;
   readonly port: number;
@@ -318,7 +317,7 @@ export function someOf(
   };
 }
 
-/** The OOM score adjustments of a master, a replica and a background child process. */
+/** The three values are for a master, a replica and a background child process. */
 export function oomScores(defaultValue: readonly number[]): Directive<readonly number[]> {
   const parse = (args: readonly string[]): Parsed<readonly number[]> => {
     if (args.length !== defaultValue.length) return refused('wrong number of arguments');

@@ -3,10 +3,7 @@
 import type { Processes } from '../platform/platform.js';
 import type { ServerConfig } from './server-config.js';
 
-/**
- * Returns `systemd` if it started this process and expects notifications. Redis also supports upstart, which current
- * systems no longer have.
- */
+/** Returns `systemd` if it started this process and expects notifications. Redis also supports upstart, which is obsolete. */
 export function supervisorOf(
   { values: { supervised } }: Pick<ServerConfig, 'values'>,
   { environment }: Pick<Processes, 'environment'>,

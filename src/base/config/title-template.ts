@@ -1,6 +1,5 @@
 /** The template of the process title: `{title} {listen-addr} {server-mode}`. `{{` stands for a brace. */
 
-/** The variables of a template. */
 export type TitleVariable =
   'title' | 'listen-addr' | 'server-mode' | 'config-file' | 'port' | 'tls-port' | 'unixsocket';
 
@@ -18,10 +17,7 @@ function isTitleVariable(name: string): name is TitleVariable {
   return VARIABLES.has(name);
 }
 
-/**
- * Expands a template.
- * @returns the title without surrounding spaces, or null if the template is malformed or has an unknown variable
- */
+/** Returns the title without surrounding spaces, or null if the template is malformed or has an unknown variable. */
 export function expandTitleTemplate(
   template: string,
   valueOf: (variable: TitleVariable) => string,

@@ -40,7 +40,6 @@ function oneLine<Value>(format: (value: Value) => string): ValueType<Value>['rew
   return (value, defaultValue): RewriteLine[] => [{ text: format(value), force: value !== defaultValue }];
 }
 
-/** `yes` or `no`. */
 export function yesNo(defaultValue: boolean, traits: Traits = {}): Directive<boolean> {
   const format = (value: boolean): string => (value ? 'yes' : 'no');
   const parse = (args: readonly string[]): Parsed<boolean> => {
@@ -91,12 +90,10 @@ function numeric(
   };
 }
 
-/** A decimal integer in a range. */
 export function integer(options: NumberOptions): Directive<number> {
   return numeric(options, parseSafeInteger, "argument couldn't be parsed into an integer", String);
 }
 
-/** A file mode in octal. */
 export function octal(options: NumberOptions): Directive<number> {
   const read = (text: string): number => (/^[0-7]{1,12}$/.test(text) ? parseInt(text, 8) : NaN);
   const format = (value: number): string => value.toString(8);
@@ -108,7 +105,6 @@ export function memory(options: NumberOptions): Directive<number> {
   return numeric(options, parseMemorySize, 'argument must be a memory value', String, formatMemorySize);
 }
 
-/** A size in bytes, or a percentage of another limit. */
 export interface MemoryOrPercent {
   readonly unit: 'bytes' | 'percent';
   readonly amount: number;

@@ -52,7 +52,6 @@ export function createLogger(options: LoggerOptions): ServerLog {
   return new ServerLog(options);
 }
 
-/** A {@link Logger} with the settings that can change at run time. */
 export class ServerLog implements Logger {
   hidesUserData = false;
   private readonly destination: LogDestination;

@@ -17,7 +17,7 @@ export const enum Frame {
   Probe = 5,
   /** The next frames of the connection come on this subflow. They follow the first `size` bytes of its data, counted modulo 2^24. */
   Position = 6,
-  /** Only from the side that has made the link: its client has closed its side. */
+  /** Sent only by the side that opened the link, when its client has closed its side. */
   ClientEnd = 7,
 }
 

@@ -10,10 +10,7 @@ import type { MemoryAccount } from './inbox.js';
 import { Subflow, SUBFLOW_COUNT } from './subflow.js';
 import { VirtualConnection } from './virtual-connection.js';
 
-/**
- * The limit for unsent output. Frames without data are never refused, so this much accumulates only for a peer that sends but does not
- * read.
- */
+/** Frames without data are never refused, so this much output accumulates only for a peer that sends but does not read. */
 const MAX_UNSENT_BYTES = 16 * 1024 * 1024;
 /** Input shorter than this is copied into a buffer with cached views, because creating a view takes longer than the copy. */
 const COPIED_INPUT_BYTES = 1024;
@@ -45,7 +42,6 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   writtenLongBytes = 0;
   /** Counts the flushes. */
   batch = 0;
-  /** The subflows in the order of their indexes. */
   private subflows: readonly Subflow[];
   /** The index of the subflow whose input is being read. */
   private readIndex = 0;
@@ -59,7 +55,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   private spareWindowBytes: number;
   private readonly input = allocateBytes(COPIED_INPUT_BYTES);
   private readonly inputViews = new Array<Buffer | undefined>(COPIED_INPUT_BYTES);
-  /** The cached addresses of both ends, because a closed socket no longer knows them, and a virtual connection may outlive it. */
+  /** Cached, because a closed socket no longer knows its addresses, and a virtual connection may outlive it. */
   private cachedAddresses: Ends | null = null;
 
   /** The link writes nothing before {@link start}. @param memory counts the input of paused connections */
@@ -263,7 +259,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     this.scheduleSettling();
   }
 
-  /** Returns false if windows may not grow by so many bytes. */
+  /** Returns false if the link's windows may not grow by this many bytes. */
   reserveWindow(bytes: number): boolean {
     if (bytes > this.spareWindowBytes) return false;
     this.spareWindowBytes -= bytes;

@@ -12,7 +12,6 @@ import type { VirtualConnection } from './virtual-connection.js';
 /** Subflow 0 is the link's first connection. */
 export const SUBFLOW_COUNT = 3;
 
-/** The subflow for output of this size. */
 export function subflowIndexFor(sizeBytes: number, knobs: Knobs): number {
   return sizeBytes <= knobs.linkShortDataBytes ? 0 : sizeBytes <= knobs.linkMediumDataBytes ? 1 : 2;
 }

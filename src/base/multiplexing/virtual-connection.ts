@@ -62,7 +62,6 @@ export class VirtualConnection implements Connection {
   private inputPosition = 0;
   private reorderBuffer: ReorderBuffer | null = null;
 
-  /** @param shownAddress see {@link Connection.shownAddress} */
   constructor(
     readonly link: SharedLink,
     readonly number: number,
@@ -176,7 +175,6 @@ export class VirtualConnection implements Connection {
     if (this.phase === Phase.Open) this.handler.onConnect();
   }
 
-  /** The subflow for the next data. */
   get nextSubflow(): Subflow {
     const { link, burstBytes } = this;
     return burstBytes === 0 || !this.isKnownToPeer

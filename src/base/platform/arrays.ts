@@ -7,7 +7,7 @@ export function maxOf(numbers: Iterable<number>, floor = -Infinity): number {
   return max;
 }
 
-/** The minimum of the numbers; Infinity if there are none. */
+/** Infinity if there are no numbers. */
 export function minOf(numbers: Iterable<number>): number {
   let min = Infinity;
   for (const number of numbers) min = Math.min(min, number);

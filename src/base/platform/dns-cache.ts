@@ -176,7 +176,7 @@ export class DnsCache {
   }
 }
 
-/** Looks a name up before it is needed, so that the process has a last address if lookups fail by then. */
+/** Resolves a name before it is needed, so that the process has a last known address if later lookups fail. */
 export function prefetchAddress(network: Network, host: string): void {
   if (host !== '' && !isNumericAddress(host)) network.resolve(host, () => undefined);
 }

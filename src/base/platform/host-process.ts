@@ -3,7 +3,6 @@
  * starting in the background. Only src/instance/launch/ uses them.
  */
 
-/** The result of starting in the background. */
 export type DaemonOutcome =
   | { readonly kind: 'ready' }
   /** The process ended before it was ready. `report` is its text for standard error. */
@@ -21,9 +20,7 @@ export interface HostProcess {
   /** The name under which the program was started, without its directory. */
   readonly programName: string;
   readonly args: readonly string[];
-  /** Whether standard output is a terminal. */
   readonly outputIsTerminal: boolean;
-  /** Reads standard input up to its end. */
   readStandardInput(): Buffer;
   /** Locks the directory of this file until the process exits. Only a real process can. */
   lockDirectory?(path: string): 'locked' | 'taken' | 'unsupported';

@@ -48,10 +48,7 @@ export function isText(bytes: Buffer): boolean {
   return !bytes.includes(0);
 }
 
-/**
- * The text of a file that may have been replaced in place. It is the new text if the file has a complete copy of it,
- * otherwise the old text.
- */
+/** The text of a file that may have been replaced in place: the new text if its copy is complete, otherwise the old one. */
 export function textOfReplacedFile(bytes: Buffer): Buffer {
   const { copy, textBytes } = partsOf(bytes);
   return copy ?? (textBytes === bytes.length ? bytes : bytes.subarray(0, textBytes));

@@ -9,7 +9,6 @@ export function isError(value: unknown): value is Error {
   return value instanceof Error || types.isNativeError(value);
 }
 
-/** Whether the system has refused the memory for a buffer. */
 export function isAllocationFailure(error: unknown): boolean {
   return isError(error) && /allocation failed|^Failed to allocate/.test(error.message);
 }

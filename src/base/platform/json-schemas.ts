@@ -12,7 +12,6 @@ export const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 /** An id or a digest. It can be written into a configuration file without quotes. */
 export const hex = v.pipe(v.string(), v.regex(/^[0-9a-f]{1,64}$/));
 
-/** Null for a text that is not JSON of this shape. */
 export function parseJson<Value>(text: string, shape: Shape<Value>): Value | null {
   try {
     const value: unknown = JSON.parse(text);

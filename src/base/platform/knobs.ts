@@ -96,10 +96,7 @@ const DEFAULTS = {
   snapshotPieceBytes: 256 * KIB,
   /** A snapshot pauses while every replica has more than this left to receive. */
   snapshotQueuedBytes: 4 * MIB,
-  /**
-   * A snapshot also pauses while any replica has more than this left to receive, because the master would otherwise buffer the whole
-   * snapshot.
-   */
+  /** A snapshot also pauses while any replica has more than this left to receive, or the master would buffer the whole snapshot. */
   snapshotLaggingBytes: 16 * MIB,
   /** A replica stops reading a snapshot while more than this waits for its disk, and resumes at half. */
   snapshotUnwrittenBytes: 8 * MIB,

@@ -39,7 +39,7 @@ export interface Cipher {
   apply(file: Iterable<Buffer> | AsyncIterable<Buffer>): AsyncIterable<Buffer>;
 }
 
-/** An encryption or decryption error. Its message never contains a private key. */
+/** The message never contains a private key. */
 export class CipherError extends Error {
   override readonly name = 'CipherError';
 }

@@ -41,7 +41,7 @@ export function systemErrorText(error: unknown): string {
   return isError(error) ? error.message : String(error);
 }
 
-/** Whether a connection failed because nothing listens at the port, or because a firewall responds as if that were so. */
+/** True also if a firewall responds as if nothing listened at the port. */
 export function isConnectionRefused(error: Error | null): boolean {
   return error !== null && 'code' in error && error.code === 'ECONNREFUSED';
 }

@@ -4,16 +4,13 @@
  */
 
 export interface Terminal {
-  /** Whether standard input is a terminal. */
   readonly isInputTerminal: boolean;
-  /** Whether standard output is a terminal. */
   readonly isOutputTerminal: boolean;
   /**
    * Writes to standard output. It returns when the reader has the bytes, which may take long. They are dropped if the
    * reader has closed the stream.
    */
   write(bytes: string): void;
-  /** Writes to standard error. */
   writeError(bytes: string): void;
   /** Reads standard input up to its end. */
   readAll(callback: (bytes: string) => void): void;
@@ -48,7 +45,6 @@ export interface LineOptions {
   complete(line: string): readonly string[];
   /** The hint that is shown behind the line while the user types. */
   hint?(line: string): string;
-  /** Whether a line is kept in the history. */
   isRemembered(line: string): boolean;
 }
 

@@ -24,7 +24,7 @@ const MAX_CONCATENATED_LENGTH = 1024;
 /** The length of `\xHH`. */
 const MAX_QUOTED_BYTE_LENGTH = 4;
 
-/** Converts A-Z to lower case. Returns the same string if nothing changes. */
+/** Returns the same string if nothing changes. */
 export function toLowerAscii(text: string): string {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
@@ -33,7 +33,6 @@ export function toLowerAscii(text: string): string {
   return text;
 }
 
-/** Converts a-z to upper case. */
 export function toUpperAscii(text: string): string {
   return withOtherCase(text, LOWER_A, LOWER_Z);
 }

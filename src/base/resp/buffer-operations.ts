@@ -50,7 +50,7 @@ export function allocateBytes(sizeBytes: number): Buffer {
 
 export const NO_BYTES = allocateBytes(0);
 
-/** Copies bytes. The two ranges must not overlap. */
+/** The two ranges must not overlap. */
 export function copyBytes(
   source: Buffer,
   sourceStart: number,
@@ -79,7 +79,7 @@ export function copyBytes(
   to.setInt32(targetStart + last, from.getInt32(sourceStart + last, true), true);
 }
 
-/** Whether two ranges of the same length are equal. The comparison starts at the end, because key names mostly differ there. */
+/** Compares from the end, because key names mostly differ there. */
 export function equalBytes(
   first: Buffer,
   firstStart: number,

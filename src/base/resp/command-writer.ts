@@ -133,7 +133,6 @@ export class CommandWriter {
 
 const scratch = new CommandWriter();
 
-/** Encodes commands as consecutive RESP arrays. */
 export function encodeCommands(commands: readonly (readonly string[])[]): Buffer {
   for (const command of commands) scratch.words(command);
   const bytes = Buffer.from(scratch.buffer.subarray(0, scratch.length));

@@ -7,10 +7,7 @@
  */
 import { scratchBytesOf } from './buffer-operations.js';
 
-/**
- * A pattern with more asterisks than this matches nothing, as in Redis. The limit protects against expensive
- * patterns.
- */
+/** A pattern with more asterisks matches nothing, as in Redis. The limit protects against expensive patterns. */
 const MAX_ASTERISKS = 1000;
 
 /** True if the whole text matches the pattern. `ignoreCase` ignores the case of A-Z. */

@@ -48,7 +48,7 @@ export function parseSafeInteger(text: string): number {
   return negative ? -value : value;
 }
 
-/** Parses a canonical decimal signed 64-bit integer. Returns null for any other text. */
+/** Accepts only canonical decimal text. */
 export function parseInt64(text: string): bigint | null {
   const negative = text.charCodeAt(0) === 45;
   const digits = text.length - (negative ? 1 : 0);
@@ -63,7 +63,7 @@ export function parseInt64(text: string): bigint | null {
   return value > INT64_MAX || value < INT64_MIN ? null : value;
 }
 
-/** Parses a canonical decimal unsigned 64-bit integer. Returns null for any other text. */
+/** Accepts only canonical decimal text. */
 export function parseUint64(text: string): bigint | null {
   if (text.length < 1 || text.length > 20) return null;
   if (text.charCodeAt(0) === 48) return text.length === 1 ? 0n : null;

@@ -28,7 +28,6 @@ export interface ReplySink {
   bulkBuffer(bytes: Buffer, start?: number, end?: number): void;
   /** As {@link bulkBuffer}, without a copy. For at least {@link minSharedBytes}. */
   bulkShared(shared: SharedBuffer, start: number, end: number): void;
-  /** Writes an integer as a bulk string. */
   bulkInteger(value: number): void;
   /** The null reply in place of a string or of any type: `$-1` / `_`. */
   nullBulk(): void;
@@ -53,7 +52,6 @@ export interface ReplySink {
   raw(bytes: string): void;
 }
 
-/** Writes an array of bulk strings. */
 export function writeBulks(reply: ReplySink, items: readonly string[]): void {
   reply.arrayHeader(items.length);
   for (const item of items) reply.bulk(item);

@@ -13,13 +13,11 @@ import { sliceBytes } from './bytes-to-string.js';
 import { MAX_BUFFER_BYTES, MAX_STRING_BYTES, STRING_TOO_LONG } from './string-limits.js';
 import { SharedBuffer, UNSHARED_BUFFERS } from './shared-buffer.js';
 
-/** The result of {@link RequestDecoder.next}. */
 export const enum Decoded {
   /** The request has a complete command. */
   Command,
   /** An empty line or `*0`, which the caller ignores. */
   Empty,
-  /** More bytes are needed. */
   Incomplete,
   /** The input violates the protocol. `errorText` has the reason. */
   Error,
@@ -179,7 +177,6 @@ export class RequestDecoder {
     if (this.spareBytes > toleratedBytes) this.moveTo(this.memory.allocate(usedBytes), 'decoder');
   }
 
-  /** Decodes the next command into a request. */
   next(request: Request): Decoded {
     if (this.remaining === 0) {
       if (this.position === this.end) return Decoded.Incomplete;

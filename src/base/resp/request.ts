@@ -190,7 +190,6 @@ export class Request {
     return payloadIn(this.buffer, this.startOf(index), this.endOf(index), minRangeBytes, this.shared);
   }
 
-  /** The arguments from an index on as strings. */
   texts(from = 0): string[] {
     const texts: string[] = [];
     for (let i = from; i < this.count; i++) texts.push(this.text(i));
@@ -216,7 +215,7 @@ export class Request {
     return Number.isNaN(exact) ? Number(this.int64(index) ?? NaN) : exact;
   }
 
-  /** NaN if the argument is no number, or `nan`. */
+  /** NaN if the argument is not a number, or is `nan`. */
   double(index: number): number {
     return doubleIn(this.buffer, this.startOf(index), this.endOf(index));
   }
@@ -235,7 +234,6 @@ export class Request {
     return true;
   }
 
-  /** Whether an argument begins with exactly these characters. */
   startsWith(index: number, text: string): boolean {
     if (this.lengthOf(index) < text.length) return false;
     const start = this.startOf(index);
@@ -243,12 +241,10 @@ export class Request {
     return true;
   }
 
-  /** Whether an argument has exactly these characters. */
   is(index: number, text: string): boolean {
     return this.lengthOf(index) === text.length && this.startsWith(index, text);
   }
 
-  /** Whether two arguments have the same bytes. */
   areEqual(first: number, second: number): boolean {
     const { buffer } = this;
     const length = this.lengthOf(first);
@@ -259,5 +255,5 @@ export class Request {
   }
 }
 
-/** The request of a client that executes nothing. */
+/** The request of a client that is not executing a command. */
 export const NO_REQUEST = new Request();

@@ -72,7 +72,7 @@ export class SharedBuffer {
   }
 }
 
-/** Releases the buffers, and empties the list. */
+/** Also empties the list. */
 export function releaseAll(holds: SharedBuffer[]): void {
   for (let shared; (shared = holds.pop()) !== undefined;) shared.release();
 }

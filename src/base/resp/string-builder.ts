@@ -4,7 +4,6 @@
  */
 import { MAX_STRING_BYTES } from './string-limits.js';
 
-/** This many pieces are joined into one. */
 const PIECES_PER_BLOCK = 1024;
 /** The characters for one call of `String.replace`. V8 lists all matches first, and ends the process if the list is too long. */
 const CHARACTERS_PER_REPLACE = 64 * 1024;

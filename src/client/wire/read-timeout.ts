@@ -4,7 +4,7 @@ import type { Timer, Timers } from '../../base/platform/platform.js';
 export class ReadTimeout {
   private timer: Timer | null = null;
 
-  /** @param limitMs null: no limit */
+  /** @param limitMs null for no limit */
   constructor(
     private readonly timers: Timers,
     private readonly limitMs: number | null,
@@ -16,7 +16,7 @@ export class ReadTimeout {
     if (this.limitMs !== null) this.timer ??= this.timers.after(this.limitMs, this.onExceeded);
   }
 
-  /** Restarts the timeout, because the server has sent something. A long reply may take any time as long as its bytes keep arriving. */
+  /** The server has sent something. A long reply may take any time as long as its bytes keep arriving. */
   refresh(): void {
     if (this.timer === null) return;
     this.stop();

@@ -16,12 +16,11 @@ function textOf(error: Error, address: Address): string {
   return error instanceof TlsError ? `${formatAddress(address)}: ${error.message}` : systemErrorText(error);
 }
 
-/** The connection was lost. The text is shown to the user. */
+/** The text is shown to the user. */
 export class ConnectionLost extends Error {
   override readonly name: string = 'ConnectionLost';
 }
 
-/** The server was silent for longer than its limit. */
 export class ConnectionTimedOut extends ConnectionLost {
   override readonly name = 'ConnectionTimedOut';
 
@@ -32,7 +31,6 @@ export class ConnectionTimedOut extends ConnectionLost {
 
 type Waiter = (reply: WireReply | ConnectionLost) => void;
 
-/** Receives the raw bytes of a connection. */
 export interface BytesListener {
   /** The chunk is only valid during the call. */
   onBytes(chunk: Buffer): void;
@@ -107,7 +105,7 @@ export class WireConnection {
     if (this.lost === null) this.connection.write(encodeCommand(args));
   }
 
-  /** Writes bytes as they are. The caller must not change the buffer afterwards. */
+  /** The caller must not change the buffer afterwards. */
   write(bytes: Buffer): void {
     if (this.lost === null) this.connection.write(bytes);
   }
@@ -148,14 +146,15 @@ export class WireConnection {
   }
 
   /**
-   * Sends a command and resolves to its reply, without pushes and attributes. @throws ConnectionLost (as a rejection)
+   * Resolves to the reply, without pushes and attributes.
+   * @throws ConnectionLost (as a rejection)
    */
   async ask(args: readonly string[]): Promise<WireReply> {
     this.send(args);
     return await this.readInBand();
   }
 
-  /** Resolves to the next reply to a command. @throws ConnectionLost (as a rejection) */
+  /** Resolves to the next reply to a command. */
   async readInBand(): Promise<WireReply> {
     for (;;) {
       const reply = await this.read();
@@ -163,7 +162,7 @@ export class WireConnection {
     }
   }
 
-  /** Resolves to the next reply, push or attribute. @throws ConnectionLost (as a rejection) */
+  /** Resolves to the next reply, push or attribute. */
   async read(): Promise<WireReply> {
     this.silence.start();
     try {
@@ -192,7 +191,7 @@ export class WireConnection {
     };
   }
 
-  /** Closes the connection. The callback of a pending read is not called. */
+  /** The callback of a pending read is not called. */
   close(): void {
     this.waiter = null;
     this.lose('Connection closed');

@@ -54,7 +54,6 @@ export class Bus implements BusLinkHandler {
   /** Links with messages to write at the end of this turn. */
   private readonly unflushed = new Set<BusLink>();
   private isClosed = false;
-  /** How often a link was closed because its send queue passed the limit. */
   linksOverLimit = 0;
 
   constructor(private readonly dependencies: BusDependencies) {}

@@ -27,7 +27,6 @@ import {
   type MessageHeader,
 } from './message.js';
 
-/** The length of a message without its extensions. */
 export function lengthWithoutExtensions(body: MessageBody): number {
   return HEADER_BYTES + payloadBytes(body);
 }

@@ -16,13 +16,11 @@ import { MAX_MESSAGE_BYTES } from './wire-format.js';
 import { isAuthFrame, type LinkAuthenticator } from './link-authenticator.js';
 
 export interface BusLinkHandler {
-  /** A `to` link is connected. Its first message must be sent now. */
   onConnected(link: BusLink): void;
-  /** A complete message. The bytes are valid only during the call. */
+  /** The bytes are valid only during the call. */
   onMessage(link: BusLink, bytes: Buffer): void;
-  /** The peer sent invalid bytes or failed authentication. The link closes next. */
   onProtocolError(link: BusLink): void;
-  /** The connection is closed. Not called after {@link BusLink.close}. */
+  /** Not called after {@link BusLink.close}. */
   onClosed(link: BusLink, error: Error | null): void;
 }
 
@@ -34,7 +32,7 @@ export class MessageJoiner {
   private messages: readonly Buffer[] = [];
   private joined: Buffer | null = null;
 
-  /** Concatenates the messages. The result never shares memory with them. */
+  /** The result never shares memory with the messages. */
   join(messages: readonly Buffer[]): Buffer {
     const isSame =
       messages.length === this.messages.length && messages.every((bytes, at) => bytes === this.messages[at]);

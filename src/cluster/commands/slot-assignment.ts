@@ -76,7 +76,7 @@ export const slotAssignmentSubcommands: readonly ClusterSubcommand[] = [
   ),
 ];
 
-/** Parses a list of single slots. Returns null after replying with an error. */
+/** Returns null after replying with an error. */
 function slotList(client: Client, args: readonly string[]): Slot[] | null {
   const slots: Slot[] = [];
   for (let i = 2; i < args.length; i++) {
@@ -87,7 +87,7 @@ function slotList(client: Client, args: readonly string[]): Slot[] | null {
   return slots;
 }
 
-/** Parses a list of slot ranges. Returns null after replying with an error. */
+/** Returns null after replying with an error. */
 function rangeList(client: Client, args: readonly string[]): Slot[] | null {
   if (args.length % 2 === 1) {
     client.reply.error(wrongArgumentCount(`cluster|${client.command?.name ?? ''}`));

@@ -115,7 +115,7 @@ function migrateSlots(client: Client, args: readonly string[], context: Subcomma
   reply.ok();
 }
 
-/** Adds a range of this node's slots. Returns false after an error. */
+/** Adds a range of this node's slots. Returns false after replying with an error. */
 function addRange(
   client: Client,
   from: string,

@@ -65,7 +65,7 @@ function writeOrdered(client: Client, args: readonly string[], context: Subcomma
   writeCounts(client, counts.slice(0, order.limit));
 }
 
-/** Parses the options of ORDERBY. Returns the error text if they are invalid. */
+/** Returns the error text if the options of ORDERBY are invalid. */
 function parseSortOptions(args: readonly string[]): SortOptions | string {
   let limit: number | null = null;
   let isAscending: boolean | null = null;

@@ -9,15 +9,12 @@ import type { ClusterActions } from '../cluster-actions.js';
 import type { KnownNode } from '../view/node.js';
 import { isSlot, type Slot } from '../view/slots.js';
 
-/** The objects that the subcommands work with. */
 export interface SubcommandContext {
   readonly server: Server;
   readonly actions: ClusterActions;
-  /** The keys of this node by slot. */
   readonly slotIndex: SlotIndex;
 }
 
-/** A subcommand of CLUSTER. `run` executes it on a node of a cluster. */
 export interface ClusterSubcommand {
   readonly declaration: Omit<CommandSpec, 'handler'>;
   readonly run: (client: Client, args: string[], context: SubcommandContext) => void;
@@ -86,7 +83,7 @@ export function whenCommitted(client: Client, context: SubcommandContext, reply:
   else reply();
 }
 
-/** Parses a slot; null after an error. */
+/** Returns null after replying with an error. */
 export function slotArgument(client: Client, text: string): Slot | null {
   const slot = parseInteger(text);
   if (isSlot(slot)) return slot;
@@ -94,7 +91,7 @@ export function slotArgument(client: Client, text: string): Slot | null {
   return null;
 }
 
-/** Finds a node by its id; undefined after an error. */
+/** Returns undefined after replying with an error. */
 export function nodeArgument(
   client: Client,
   { actions }: SubcommandContext,

@@ -39,7 +39,7 @@ const IGNORED_VALKEY_FIELDS = [
   'client-tls-port',
 ];
 
-/** nodes.conf is corrupt; `line` is the first line that cannot be parsed. */
+/** `line` is the first line that cannot be parsed. */
 export class CorruptNodesFile extends Error {
   constructor(readonly line: string) {
     super(`Unrecoverable error: corrupted cluster config file "${line}".`);
@@ -120,7 +120,6 @@ function readVariables(view: ClusterView, line: string): void {
   }
 }
 
-/** One line about a node. */
 class NodeRecord {
   readonly id: NodeId;
   readonly isMyself: boolean;

@@ -20,10 +20,9 @@ import { BUS_PORT_OFFSET, CorruptNodesFile, formatNodesFile, parseNodesFile } fr
 const ID_LENGTH = 40;
 const MAX_PORT = 65_535;
 
-/** The cluster node cannot start; the message is for the log. */
+/** The message is for the log. */
 export class ClusterStartError extends Error {}
 
-/** The state of a node at its start. */
 export interface OpenedNodesFile {
   readonly view: ClusterView;
   readonly path: string;

@@ -244,7 +244,6 @@ export class OpenSlots {
     store.save('later');
   }
 
-  /** Groups the given slots that are open by their current state and peer. */
   private groupsOf(slots: SlotSet): OpenSlotGroup[] {
     const { context, completedImports } = this.dependencies;
     const { migratingTo, importingFrom } = context.view;

@@ -42,7 +42,6 @@ type Verdict =
   | { readonly kind: 'here'; readonly slot: Slot | null }
   | {
       readonly kind: 'down' | 'read-only' | 'unserved' | 'cross-slot' | 'unstable' | 'elsewhere';
-      /** The error reply for the client. */
       readonly text: string;
     };
 
@@ -195,7 +194,6 @@ export class Redirections implements Gate, SlotRules {
     return this.verdict(client, traitsOf(client, command));
   }
 
-  /** The MOVED error for a slot of another node. */
   movedText(slot: Slot, owner: KnownNode, client: Client): string {
     return `MOVED ${slot} ${this.endpointOf(owner, client)}`;
   }
@@ -247,7 +245,7 @@ export class Redirections implements Gate, SlotRules {
     return view.ownerOf(slot) === view.myself && (view.migratingTo.size === 0 || !view.migratingTo.has(slot));
   }
 
-  /** Adds the keys of a command to the key scan. Returns false if further keys cannot change the verdict. */
+  /** Returns false if further keys cannot change the verdict. */
   private collectKeys(command: Command, request: Request): boolean {
     const { keyScan } = this;
     // This node serves MIGRATE for a migrating slot whether or not it has the keys.

@@ -17,7 +17,6 @@ export class RequestKeyScan {
   /** The slot's target if this node, or its master, is migrating the slot. */
   target: KnownNode | null = null;
   isImporting = false;
-  /** A key is in another slot than the first one. */
   isCrossSlot = false;
   hasSeveralKeys = false;
   missingKeys = 0;
@@ -42,7 +41,7 @@ export class RequestKeyScan {
     this.existingKeys = 0;
   }
 
-  /** Adds a key. Returns false if further keys cannot change the verdict. */
+  /** Returns false if further keys cannot change the verdict. */
   readonly addKey = (key: string): boolean => {
     if (!this.addChannel(key)) return false;
     if (this.target !== null || this.isImporting) {

@@ -21,7 +21,6 @@ export interface ClaimOutcome {
 
 const NOTHING: ClaimOutcome = { reassignedCount: 0, lost: [], lostByShard: 0, displaced: [] };
 
-/** Applies a master's slot claims, made under its config epoch, to the view. */
 export function applyClaims(
   view: ClusterView,
   claimant: KnownNode,
@@ -76,7 +75,6 @@ export function claimedSlots(view: ClusterView, owner: KnownNode): Uint8Array {
   return owner.slots.difference(view.unclaimed).bitmap;
 }
 
-/** The greatest epoch of any known node. */
 export function maxEpoch(view: ClusterView): Epoch {
   const max = maxConfigEpoch(view);
   return max > view.currentEpoch ? max : view.currentEpoch;

@@ -71,7 +71,7 @@ export class CommittedSlots {
       this.writeOwned();
   }
 
-  /** Reserves an epoch. Once the record is committed, every successor uses a higher one. */
+  /** Once the reservation is committed, every successor uses a higher epoch. */
   reserve(epoch: Epoch): void {
     if (this.isRecording && epoch > (this.recorded.owned?.reservedEpoch ?? NO_EPOCH)) this.writeOwned(epoch);
   }

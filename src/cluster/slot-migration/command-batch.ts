@@ -58,7 +58,7 @@ export class CommandBatch {
     this.advance(writeLatin1(this.buffer, this.used, RESTORE_END));
   }
 
-  /** Adds encoded bytes. They are copied. */
+  /** The bytes are copied. */
   raw(bytes: Buffer): void {
     this.reserve(bytes.length);
     bytes.copy(this.buffer, this.used);

@@ -43,7 +43,6 @@ export type ExportEvent =
 export type ExportAction =
   | 'nothing'
   | 'send-snapshot'
-  /** Ask the target for its progress. */
   | 'ask-progress'
   | 'wait-for-pausable'
   /** Pause writes, send the last changes, and ask the target whether it has them. */
@@ -62,7 +61,7 @@ export function isOver(state: ExportState): boolean {
   return state === 'success' || state === 'failed' || state === 'cancelled';
 }
 
-/** The next state and action; null: the event does not matter in this state. */
+/** Null if the event does not matter in this state. */
 export function nextExportStep(state: ExportState, event: ExportEvent): ExportStep | null {
   if (isOver(state)) return null;
   if (event === 'taken') return { state: 'success', action: 'end' };

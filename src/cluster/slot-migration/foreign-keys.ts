@@ -171,7 +171,6 @@ export class ForeignKeys {
     this.finishDropped();
   }
 
-  /** Removes the marks whose keys are gone. */
   finishDropped(): void {
     const { server } = this.dependencies;
     if (this.dropping.size === 0) return;

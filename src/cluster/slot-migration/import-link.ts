@@ -9,11 +9,9 @@ import type { KnownNode } from '../view/node.js';
 export interface ImportLinkOwner {
   /** The connection is established and authenticated. */
   onReady(): void;
-  /** The node replied with an error. */
   onRefused(text: string): void;
   /** The connection was lost, or could not be established. */
   onLost(): void;
-  /** More can be written. */
   onDrain(): void;
 }
 

@@ -64,7 +64,7 @@ export class ImportMarks implements RecordedState {
     if (this.marks.delete(name)) this.hide();
   }
 
-  /** Makes the keys of a mark visible, because this node now owns its slots. */
+  /** Called when this node owns the mark's slots. */
   reveal(mark: ImportMark): void {
     mark.isHidden = false;
     this.hide();

@@ -32,7 +32,6 @@ export interface GrantFacts {
   readonly error: string | null;
 }
 
-/** Why this node may not take the slots; null: it may. */
 export function acquisitionBlocker(facts: GrantFacts): string | null {
   if (!facts.isMaster) return 'the target is not a master any more';
   if (facts.error !== null) return facts.error;

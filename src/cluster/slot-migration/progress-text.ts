@@ -8,7 +8,6 @@ export function formatProgress({ slots, keys }: MigrationProgress): string {
   return `sent ${slots} slots, ${keys} keys`;
 }
 
-/** Parses a progress message; null for any other message. */
 export function parseProgress(message: string): MigrationProgress | null {
   const [, slots, keys] = /^sent ([0-9]+) slots, ([0-9]+) keys$/.exec(message) ?? [];
   return slots === undefined || keys === undefined ? null : { slots: Number(slots), keys: Number(keys) };

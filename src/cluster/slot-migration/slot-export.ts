@@ -355,7 +355,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     this.onOver(this);
   }
 
-  /** Ends the migration if it cannot go on. Returns whether it did. */
+  /** Returns whether the migration has ended. */
   private endIfImpossible(): boolean {
     const blocker = this.blocker();
     if (blocker !== null) this.fail(blocker);

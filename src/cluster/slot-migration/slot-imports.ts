@@ -15,7 +15,6 @@ import { grantLimitMs, acquisitionBlocker, type ImportState } from './import-sta
 import type { MigrationEntry, MigrationDependencies } from './migration-types.js';
 import { formatRanges } from '../view/slot-ranges.js';
 
-/** One migration to this node. */
 interface SlotImport {
   readonly client: Client;
   readonly input: ImportInput;
@@ -54,7 +53,6 @@ export class SlotImports {
     });
   }
 
-  /** Whether a slot is on its way to this node. */
   isReceiving(slot: Slot): boolean {
     return [...this.imports.values()].some(({ state, mark }) => state !== 'success' && mark.slots.has(slot));
   }
@@ -312,7 +310,6 @@ export class SlotImports {
     server.scheduleTurnEnd();
   }
 
-  /** Why the import cannot go on; null: it can. */
   private errorOf({ client, errorsBefore, dataset, memoryError }: SlotImport): string | null {
     const { reply } = client;
     const { memory } = this.dependencies.server;

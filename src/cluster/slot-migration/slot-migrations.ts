@@ -51,12 +51,10 @@ export class SlotMigrations {
     return this.grantedEpoch !== null;
   }
 
-  /** The epoch of the open grant; null without one. */
   get grantedEpoch(): Epoch | null {
     return this.exports[0]?.grantedEpoch ?? null;
   }
 
-  /** Why this node cannot start a migration now; null if it can. */
   get blocker(): string | null {
     if (!this.dependencies.context.view.myself.isMaster)
       return 'ERR Please use MIGRATESLOTS only with masters.';
@@ -164,7 +162,6 @@ export class SlotMigrations {
     this.imports.check();
   }
 
-  /** This node became a replica or a master. */
   roleChanged(): void {
     for (const job of [...this.exports]) {
       job.check();

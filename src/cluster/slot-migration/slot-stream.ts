@@ -87,7 +87,6 @@ export class SlotStream implements PropagationSink {
     server.propagation.addSink(this);
   }
 
-  /** All bytes so far. */
   get totalBytes(): number {
     return this.batch.totalBytes;
   }
@@ -116,7 +115,6 @@ export class SlotStream implements PropagationSink {
     return hasMore;
   }
 
-  /** Sends all changes that were collected. */
   flush(): void {
     this.checkDataset();
     this.batch.flush();

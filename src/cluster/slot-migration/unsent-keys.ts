@@ -45,10 +45,7 @@ export class UnsentKeys {
     return this.changed.take();
   }
 
-  /**
-   * Removes and returns the next group of large keys. If changes requeue them as fast as they are sent, the groups grow, so that the slot
-   * finishes.
-   */
+  /** If changes requeue large keys as fast as they are sent, the groups grow, so that the slot finishes. */
   takeLarge(): string[] {
     const { large } = this;
     if (large.size >= this.largeBeforeLastGroup) this.groupSize *= 2;

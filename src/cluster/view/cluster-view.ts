@@ -130,7 +130,7 @@ export class ClusterView {
     this.nodesById.set(node.id, node);
   }
 
-  /** Removes a node. Its slots lose their owner, its replicas their master. */
+  /** The node's slots lose their owner, and its replicas lose their master. */
   remove(node: KnownNode): void {
     this.setOwnerOfAll(node.slots, null);
     for (const [slot, target] of this.migratingTo) if (target === node) this.migratingTo.delete(slot);

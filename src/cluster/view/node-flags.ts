@@ -25,7 +25,6 @@ function hasRole({ membership, role }: KnownNode, wanted: KnownNode['role']): bo
   return membership === 'member' && role === wanted;
 }
 
-/** The node's flags as a comma-separated list. */
 export function flagNames(node: KnownNode, isMyself: boolean): string {
   const flags = FLAGS.filter(({ name, isSet }) => name !== null && isSet(node, isMyself));
   return flags.length === 0 ? 'noflags' : flags.map(({ name }) => name).join(',');

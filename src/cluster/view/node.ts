@@ -28,7 +28,6 @@ export interface ReplicaReport {
 export class KnownNode {
   /** Random during the handshake, then the node's own. */
   id: NodeId;
-  /** The id of the shard, which a master and its replicas share. */
   shardId: string;
   membership: MembershipState = 'member';
   /** The next connection opens with MEET instead of PING. */

@@ -20,7 +20,6 @@ export class SlotPeers extends Map<Slot, KnownNode> {
     return wasOpen;
   }
 
-  /** Groups the given slots that are open by their peer. */
   byPeer(slots: SlotSet): Map<KnownNode, SlotSet> {
     const shares = new Map<KnownNode, SlotSet>();
     for (const [slot, peer] of this) {

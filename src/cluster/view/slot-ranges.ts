@@ -10,7 +10,6 @@ export function formatRanges(slots: SlotSet): string {
     .join(' ');
 }
 
-/** The reverse of {@link formatRanges}. Null if the text is not a list of ranges. */
 export function parseRanges(text: string): SlotSet | null {
   const slots = text.split(' ');
   if (!slots.every((range) => /^(0|[1-9]\d*)-(0|[1-9]\d*)$/.test(range))) return null;
@@ -23,7 +22,7 @@ export function formatSlots(slots: SlotSet): string {
   return slots.ranges().map(rangeText).join();
 }
 
-/** The reverse of {@link formatSlots}. Ignores what is no slot. */
+/** The reverse of {@link formatSlots}. Ignores entries that are not slots. */
 export function parseSlots(text: string): SlotSet {
   return SlotSet.ofRanges(rangesOf({ slots: text.match(/\d+(-\d+)?/g) ?? [] }));
 }

@@ -83,7 +83,7 @@ export class SlotSet {
     return hasSlot(this.bitmap, slot);
   }
 
-  /** Returns false if the set had the slot already, or the number is no slot, which a server of an unknown version might report. */
+  /** Returns false if the set had the slot already, or if the number is not a slot, as a server of an unknown version might report. */
   add(slot: number): boolean {
     if (!isSlot(slot) || this.has(slot)) return false;
     this.bitmap[slot >> 3] |= 1 << (slot & 7);
@@ -119,14 +119,12 @@ export class SlotSet {
     return copy;
   }
 
-  /** A new set of the slots that are in both sets. */
   intersection(other: SlotSet): SlotSet {
     const result = this.copy();
     result.combine(other, 'and');
     return result;
   }
 
-  /** A new set of the slots that are not in the other set. */
   difference(other: SlotSet): SlotSet {
     const result = this.copy();
     result.deleteAll(other);

@@ -27,13 +27,11 @@ export class AccessFrequency {
     private readonly settings: () => FrequencySettings,
   ) {}
 
-  /** The mark of a new entry. */
   firstMark(nowMs: number): number {
     this.nowMinutes = Math.floor(nowMs / MINUTE_MS) & MINUTES_MASK;
     return (this.nowMinutes << 8) | FIRST_COUNT;
   }
 
-  /** The new mark of an entry after an access. */
   nextMark(mark: number): number {
     return (this.nowMinutes << 8) | this.grown(this.countOf(mark));
   }

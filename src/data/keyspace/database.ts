@@ -26,7 +26,6 @@ export class Database {
     return this.table.size;
   }
 
-  /** The number of stored keys that have an expire time. */
   get expiringSize(): number {
     return this.table.expiring.size;
   }
@@ -126,7 +125,7 @@ export class Database {
     return steps;
   }
 
-  /** Deletes all keys and returns their number. A running snapshot continues to read the old table. */
+  /** Returns the number of deleted keys. A running snapshot continues to read the old table. */
   flush(): number {
     const { table, size } = this;
     this.replaceTable(this.newTable());

@@ -38,7 +38,6 @@ export class Entry extends Value {
   /** The address of the record of a hidden key. */
   private hiddenAddress = 0;
   private expires = false;
-  /** See {@link expectBytes}. */
   private expectedBytes = 0;
   private keyHash = 0;
   /** The key's bytes, unless it was given as text. For an entry of a scan they lie in the record, and have no hash yet. */
@@ -103,7 +102,6 @@ export class Entry extends Value {
     return (this.keyText ??= sliceBytes(this.keyBytes, this.keyStart, this.keyLength));
   }
 
-  /** Whether {@link keyBytes} holds the key. */
   get hasKeyRange(): boolean {
     return this.keyText === null;
   }
@@ -154,7 +152,6 @@ export class Entry extends Value {
     this.table.records.setWord(this.address, Word.Snapshot, snapshotNumber);
   }
 
-  /** The memory of the key with its value. */
   get memoryBytes(): number {
     return this.table.records.memory.sizeOf(this.address) + (this.external?.sizeBytes ?? 0);
   }
@@ -322,8 +319,7 @@ export class Entry extends Value {
 
   /** Called when the key or a part of its value has got an expire time. */
   reportLocalExpiry(atMs: number): void {
-    // The mode `hide` applies to the clients of a replica. Keys whose expire time came from the replication stream are deleted by the
-    // master.
+    // The mode `hide` applies to a replica's clients. The master deletes the keys whose expire time came from its stream.
     const { onLocalExpiry, expiryMode } = this.keyspace;
     if (onLocalExpiry !== null && expiryMode === 'hide') onLocalExpiry(this.database, this.key, atMs);
   }
@@ -346,7 +342,6 @@ export class Entry extends Value {
     this.loadFromRecord(0).reportRemoval();
   }
 
-  /** Deletes an expired key, and reports the expiry. */
   expire(): void {
     this.remove();
     this.keyspace.expiredKeys++;

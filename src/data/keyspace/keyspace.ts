@@ -12,7 +12,6 @@ import type { KeyTable } from './store/key-table.js';
 /** The effect of an access to an expired key; see `Entry.forPeek`. */
 export type ExpiryMode = 'delete' | 'hide' | 'see';
 
-/** The events that a keyspace reports to the server. */
 export interface KeyspaceHooks {
   /**
    * Whether a key is observed together with a whole range of keys, for example by a prefix. Otherwise {@link keyRemoved},
@@ -74,15 +73,9 @@ export class Keyspace {
   expiryMode: ExpiryMode = 'delete';
   /** While writes are paused, a master hides expired keys instead of deleting them. */
   expiryPaused = false;
-  /**
-   * The current time for expire times. It is set once per turn, so it does not change within an execution
-   * unit.
-   */
+  /** The current time for expiry. It is set once per turn, so it does not change within an execution unit. */
   nowMs = 0;
-  /**
-   * The access time that is written into entries when they are added or accessed, unless {@link frequency} is
-   * used.
-   */
+  /** The access time that entries get when they are added or accessed, unless {@link frequency} is used. */
   accessMark = 0;
   /** The access counters under an LFU policy, otherwise null. */
   frequency: AccessFrequency | null = null;
@@ -156,7 +149,6 @@ export class Keyspace {
     return copy;
   }
 
-  /** The number of keys in all databases. */
   get size(): number {
     let size = 0;
     for (const database of this.databases) size += database.size;
@@ -214,7 +206,7 @@ export class Keyspace {
     return table !== undefined;
   }
 
-  /** Exchanges the contents of two databases. Clients keep their database number. */
+  /** Clients keep their database number. */
   swap(first: Database, second: Database): void {
     const { table } = first;
     first.replaceTable(second.table);

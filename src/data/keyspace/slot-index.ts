@@ -27,7 +27,6 @@ export class SlotIndex {
     return this.lists.nextOfWalk();
   }
 
-  /** The slots that have keys, in ascending order. */
   occupiedSlots(): number[] {
     return this.lists.occupiedSlots();
   }

@@ -46,7 +46,6 @@ export abstract class Value {
     return this.start + this.length;
   }
 
-  /** The number of elements of a collection, in either form. */
   get size(): number {
     return this.large === null ? this.count : this.large.size;
   }
@@ -145,7 +144,6 @@ export abstract class Value {
     return this.long?.share() ?? null;
   }
 
-  /** An independent value with the same content. */
   copy(): DetachedValue {
     return this.copyTo(new DetachedValue(this.type, this.limits), this.external?.copy());
   }
@@ -228,7 +226,6 @@ export class DetachedValue extends Value {
     return this.copyTo(new DetachedValue(this.type, this.limits), this.external?.freeze());
   }
 
-  /** As {@link LargeValue.relocate}. */
   relocate(): void {
     this.external?.relocate();
     this.setExternal(this.external);

@@ -18,10 +18,7 @@ function broken(name: string): never {
   return corrupt(`${name} integrity check failed.`);
 }
 
-/**
- * The elements of a listpack in order.
- * @param name the name for error texts
- */
+/** @param name the name for error texts */
 export function readListpack(
   { bytes, start: blobStart, end: blobEnd }: Blob,
   name = 'Listpack',
@@ -84,7 +81,6 @@ function isBackLength(blob: Buffer, end: number, size: number, sizeBytes: number
   return true;
 }
 
-/** The members of an intset. */
 export function readIntset(
   { bytes, start, end }: Blob,
   name = 'Intset',
@@ -103,10 +99,7 @@ export function readIntset(
   return members;
 }
 
-/**
- * The elements of a ziplist in order.
- * @param name the name for error texts
- */
+/** @param name the name for error texts */
 export function readZiplist(
   { bytes, start: blobStart, end: blobEnd }: Blob,
   name = 'Ziplist',

@@ -8,7 +8,6 @@ import { MIN_FOLDED_BYTES } from '../kernels/code/folding.js';
 import { kernels, setWordOf, staged, wordOf } from '../kernels/workspace.js';
 import { viewOf } from '../../base/resp/buffer-operations.js';
 
-/** A running checksum. */
 export class Crc64 {
   private low = 0;
   private high = 0;
@@ -37,7 +36,6 @@ export class Crc64 {
     viewOf(bytes).setInt32(offset + 4, this.high, true);
   }
 
-  /** Compares with a stored checksum. */
   equals(bytes: Buffer, offset: number): boolean {
     const view = viewOf(bytes);
     return view.getInt32(offset, true) === this.low && view.getInt32(offset + 4, true) === this.high;

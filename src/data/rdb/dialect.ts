@@ -63,12 +63,11 @@ export function isLaterVersion(version: number): boolean {
   return version > NEWEST_REDIS_VERSION && version !== VALKEY_VERSION;
 }
 
-/** The oldest version of a dialect that holds an extension; null if the dialect cannot hold it. */
+/** The oldest version of the dialect that holds the extension; null if there is none. */
 export function versionFor(extension: Extension, dialect: Dialect): WritableRdbVersion | null {
   return FACTS[extension].since[dialect] ?? null;
 }
 
-/** Whether a version holds an extension. */
 export function holds(version: number, extension: Extension): boolean {
   return version >= (versionFor(extension, dialectOf(version)) ?? Infinity);
 }

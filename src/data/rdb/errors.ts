@@ -15,7 +15,6 @@ import { describeNewerCode } from './newer-formats.js';
  */
 export type RdbErrorCode = 'signature' | 'corrupt' | 'unsupported' | 'duplicate' | 'checksum' | 'truncated';
 
-/** A snapshot that cannot be loaded, with the reason and the offset. */
 export class RdbError extends Error {
   override readonly name = 'RdbError';
 
@@ -41,7 +40,6 @@ export class MalformedPart extends Error {
   }
 }
 
-/** The memory of the process has no room for a compressed string. */
 export class ExpansionOutOfMemory extends Error {}
 
 export function corrupt(reason: string): never {

@@ -5,7 +5,7 @@ import { corrupt, ExpansionOutOfMemory, unsupported } from './errors.js';
 import { RdbInput } from './input.js';
 import { RdbOutput } from './output.js';
 
-/** A limit, because the ids are on V8's heap, and the process aborts when that is full. */
+/** The ids are on V8's heap, and the process aborts when the heap is full. */
 const MAX_TEMPLATES = 4_000_000;
 const MAX_NAME_BYTES = 1024 * 1024 * 1024;
 
@@ -34,7 +34,6 @@ export class FieldNames {
     this.add(input, input.range(name));
   }
 
-  /** Reads a whole list. */
   readListpack(input: RdbInput): void {
     const elements = readListpack(input.blob(), 'Hash template listpack', input.mayExpand);
     this.begin(elements.length);

@@ -43,7 +43,6 @@ export class RdbInput {
   mayExpand: ExpansionCheck | null = null;
   /** Whether a loaded value is consumed before anything else is read, so that it may refer to bytes of the input or of a shared buffer. */
   lendsBytes = false;
-  /** The hash templates that the snapshot has defined so far. */
   templates: HashTemplates | null = null;
   private window = NO_BYTES;
   private view = viewOf(NO_BYTES);
@@ -121,10 +120,7 @@ export class RdbInput {
     this.ownsWindow = false;
   }
 
-  /**
-   * Reads a buffer up to `end` from now on, and drops all earlier input. The buffer must stay
-   * unchanged.
-   */
+  /** Drops all earlier input, and reads this buffer up to `end`. The buffer must stay unchanged. */
   restart(bytes: Buffer, end: number, start = 0): void {
     this.setWindow(bytes);
     this.position = start;
@@ -138,7 +134,6 @@ export class RdbInput {
     if (!this.ownsWindow) this.makeRoom(0);
   }
 
-  /** Removes and returns all unread bytes. */
   takeRest(): Buffer {
     const rest = Buffer.from(this.window.subarray(this.position, this.end));
     this.position = this.end;

@@ -15,7 +15,6 @@ const HEADER_BYTES = 6;
 const END_MARK = 0xff;
 /** The count in the header when there are at least this many elements. Readers then count the elements themselves. */
 const COUNT_UNKNOWN = 65535;
-/** Longest decimal form of a 64-bit integer. */
 const MAX_INTEGER_LENGTH = 20;
 /** Encoding byte, length and back length of the largest string. */
 const MAX_ELEMENT_OVERHEAD_BYTES = 10;
@@ -31,7 +30,6 @@ export class ListpackBuilder {
 
   constructor(private readonly form: BackLengthForm = 'long') {}
 
-  /** The size of the listpack with its current elements. */
   get sizeBytes(): number {
     return this.used + LISTPACK_OVERHEAD_BYTES - HEADER_BYTES;
   }
@@ -51,7 +49,6 @@ export class ListpackBuilder {
     this.bytes.latin1Write(text, at, text.length);
   }
 
-  /** As {@link append}, for an element that lies in a buffer. */
   appendRange(source: Buffer, start: number, end: number): void {
     const length = end - start;
     if (mayBeInteger(source[start], length)) {

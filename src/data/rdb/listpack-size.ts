@@ -11,13 +11,9 @@ import { sliceBytes } from '../../base/resp/bytes-to-string.js';
 /** The header (total size, count) and end mark of a listpack. */
 export const LISTPACK_OVERHEAD_BYTES = 7;
 
-/** The length of the longest decimal 64-bit integer. */
 const MAX_INTEGER_LENGTH = 20;
 
-/**
- * The size of an element in a listpack. A canonical integer has its smallest encoding, other elements are
- * strings.
- */
+/** A canonical integer has its smallest encoding, and other elements are strings. */
 export function packedSize(element: string): number {
   const length = element.length;
   if (length > 0 && length <= MAX_INTEGER_LENGTH && looksNumeric(element)) {
@@ -28,7 +24,6 @@ export function packedSize(element: string): number {
   return packedTextSize(length);
 }
 
-/** As {@link packedSize}, for an element that lies in a buffer. */
 export function packedSizeOfBytes(bytes: Buffer, start: number, end: number): number {
   const length = end - start;
   const mayBeInteger = length > 0 && length <= MAX_INTEGER_LENGTH && isDigit(bytes[end - 1]);
@@ -50,7 +45,6 @@ function packedTextSize(length: number): number {
   return sizeBytes + backLengthSize(sizeBytes);
 }
 
-/** The size of a safe integer in a listpack. */
 export function packedIntegerSize(integer: number): number {
   if (integer >= 0 && integer <= 127) return 2;
   if (integer >= -4096 && integer <= 4095) return 3;

@@ -23,7 +23,7 @@ export function parseMagic(magic: string): number | string {
   return isKnown ? version : `Can't handle RDB format version ${version}`;
 }
 
-/** Whether a file is a snapshot. @param beginning at least {@link SIGNATURE_BYTES} of the file, or all of it */
+/** @param beginning at least {@link SIGNATURE_BYTES} of the file, or all of it */
 export function beginsWithSnapshot(beginning: string): boolean {
   return ['REDIS', 'VALKE', COMPRESSED_MAGIC].some((magic) => beginning.startsWith(magic));
 }

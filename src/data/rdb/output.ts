@@ -75,7 +75,7 @@ export class RdbOutput {
     return this.used + this.extraWorkBytes;
   }
 
-  /** Whether the writer of a large value should pause. The next step begins then. */
+  /** Whether the writer of a large value should pause. A true result begins the next step. */
   endsStep(): boolean {
     if (this.workBytes < this.stepEnd) return false;
     this.stepEnd = this.workBytes + STEP_BYTES;
@@ -87,7 +87,6 @@ export class RdbOutput {
     return this.bytes;
   }
 
-  /** Drops the collected bytes. */
   clear(): void {
     this.used = this.extraWorkBytes = 0;
     this.stepEnd = STEP_BYTES;
@@ -168,7 +167,6 @@ export class RdbOutput {
     this.range(scratchBytesOf(text), 0, text.length);
   }
 
-  /** As {@link string}, for a part of a buffer. */
   range(bytes: Buffer, start: number, end: number): void {
     const length = end - start;
     this.extraWorkBytes += STRING_COST_BYTES;
@@ -241,7 +239,6 @@ export class RdbOutput {
     this.used += length;
   }
 
-  /** Makes room for `count` more bytes. */
   reserve(count: number): void {
     if (this.used + count > this.bytes.length) this.grow(this.used + count);
   }

@@ -36,7 +36,6 @@ export function typeOf(value: Value): ValueType {
   return BY_CODE[value.type];
 }
 
-/** The newest extension of the RDB format that a value needs; null if the classic format holds it. */
 export function extensionOf(value: Value): Extension | null {
   return (value.variant & HAS_EXTENSION) === 0 ? null : typeOf(value).extension(value);
 }

@@ -7,12 +7,11 @@ import { copyBytes, equalBytes } from '../../base/resp/buffer-operations.js';
 const LONG = 255;
 const LONG_PREFIX_BYTES = 5;
 
-/** The size of an element of this length. */
 export function packedElementBytes(length: number): number {
   return length < LONG ? length + 1 : length + LONG_PREFIX_BYTES;
 }
 
-/** Writes the length of an element. Returns the position where its bytes belong. */
+/** Returns the position at which the element's bytes belong. */
 export function writeElementLength(target: Buffer, at: number, length: number): number {
   if (length < LONG) {
     target[at] = length;
@@ -22,25 +21,22 @@ export function writeElementLength(target: Buffer, at: number, length: number): 
   return target.writeUInt32LE(length, at + 1);
 }
 
-/** Writes an element. Returns the position after it. */
+/** Returns the position after the element. */
 export function writeElement(target: Buffer, at: number, source: Buffer, start: number, end: number): number {
   const position = writeElementLength(target, at, end - start);
   copyBytes(source, start, target, position, end - start);
   return position + end - start;
 }
 
-/** Where the bytes of the element at a position begin. */
 export function elementStart(bytes: Buffer, at: number): number {
   return bytes[at] === LONG ? at + LONG_PREFIX_BYTES : at + 1;
 }
 
-/** Where the bytes of the element at a position end. */
 export function elementEnd(bytes: Buffer, at: number): number {
   const length = bytes[at];
   return length === LONG ? at + LONG_PREFIX_BYTES + bytes.readUInt32LE(at + 1) : at + 1 + length;
 }
 
-/** Whether the element at a position consists of these bytes. */
 export function isElement(bytes: Buffer, at: number, other: Buffer, start: number, end: number): boolean {
   const length = end - start;
   if (length < LONG) return bytes[at] === length && equalBytes(bytes, at + 1, other, start, length);

@@ -201,7 +201,6 @@ function generatePassword(client: Client, request: Request): void {
   client.reply.bulk(client.server.platform.random.hex(Math.ceil(bits / 4)));
 }
 
-/** ACL DRYRUN: reports whether a user could run a command, without running it. */
 function dryRun(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, server } = client;
@@ -228,8 +227,7 @@ function dryRun(client: Client, request: Request): void {
 
 function saveFile(client: Client): void {
   const { reply, server } = client;
-  // Replies OK, because tools send ACL SAVE after each change, and a `vedette serve` group has already saved the change before replying to
-  // it.
+  // Tools send ACL SAVE after each change. A `vedette serve` group has already saved the change, so the reply is OK.
   if (server.administration !== null && server.mode !== 'sentinel') reply.ok();
   else if (server.config.values.aclfile === '') reply.error(NO_ACL_FILE);
   else if (server.acl.saveFile()) reply.ok();

@@ -22,7 +22,7 @@ export type ArgumentType =
 export interface CommandArgument {
   readonly name: string;
   readonly type: ArgumentType;
-  /** The name that is shown to users; null where it is made of the parts. */
+  /** Null if the name that users see is composed of the argument's parts. */
   readonly displayText: string | null;
   /** The index of the key specification that finds this key. */
   readonly keySpec: number | null;
@@ -31,21 +31,15 @@ export interface CommandArgument {
   readonly deprecatedSince: string | null;
   readonly isOptional: boolean;
   readonly isMultiple: boolean;
-  /** The token is repeated with the value. */
   readonly isTokenMultiple: boolean;
   /** The alternatives, or the parts of a block. */
   readonly parts: readonly CommandArgument[];
 }
 
-/** The arguments that a command declares; empty when it has none. */
 export function argumentsOf({ syntax = '' }: Pick<CommandSpec, 'syntax'>): CommandArgument[] {
   return syntax === '' ? [] : parseSyntax(syntax);
 }
 
-/**
- * Parses a text in this notation.
- * @throws Error when the text is invalid
- */
 export function parseSyntax(text: string): CommandArgument[] {
   return new SyntaxParser(text).sequence(' ', '');
 }

@@ -16,10 +16,7 @@ import {
 
 const LONG_MAX = 2 ** 63;
 
-/**
- * A signed 64-bit integer for counts, indexes and times: exact while it is a safe integer, otherwise the
- * nearest double, which keeps the order.
- */
+/** A signed 64-bit integer. Beyond the safe integers the result is the nearest double, which preserves the order. */
 export function integerArgument(client: Client, text: string): number {
   const integer = parseInteger(text);
   if (Number.isNaN(integer)) client.reply.error(NOT_AN_INTEGER);
@@ -34,7 +31,7 @@ export function parseInteger(text: string): number {
   return wide === null ? NaN : Number(wide);
 }
 
-/** As {@link integerArgument}, for an argument that is read in place from the request. */
+/** As {@link integerArgument}, but reads the argument in place from the request. */
 export function integerAt(client: Client, request: Request, index: number, error = NOT_AN_INTEGER): number {
   const integer = request.integer(index);
   if (Number.isNaN(integer)) client.reply.error(error);
@@ -60,10 +57,7 @@ export function integerFrom(
   return NaN;
 }
 
-/**
- * An integer from `low` to `high`. Other arguments get `error` if it is given, otherwise an error that names
- * the range.
- */
+/** Without `error`, the error reply names the range from `low` to `high`. */
 export function integerInRange(
   client: Client,
   text: string,

@@ -13,7 +13,6 @@ import { argumentsOf, type CommandArgument } from './argument-syntax.js';
 /** The flags that Redis does not show. */
 const HIDDEN_FLAGS: readonly CommandFlag[] = ['may_replicate', 'touches_arbitrary_keys'];
 
-/** Writes one element of the reply to COMMAND. */
 export function writeCommandInfo(reply: ReplySink, command: Command): void {
   const range = legacyKeyRange(command.spec.keys ?? []);
   reply.arrayHeader(10);
@@ -36,7 +35,6 @@ export function writeCommandInfo(reply: ReplySink, command: Command): void {
   for (const sub of subcommands) writeCommandInfo(reply, sub);
 }
 
-/** Writes the description of a command in the reply to COMMAND DOCS. */
 export function writeCommandDocs(reply: ReplySink, command: Command): void {
   const { summary, since, changes = [], group, complexity, deprecatedSince, replacedBy } = command.spec;
   const texts: [string, string | undefined][] = [
@@ -126,7 +124,6 @@ function writeArgument(reply: ReplySink, argument: CommandArgument): void {
   }
 }
 
-/** Writes a set of simple strings. */
 export function writeSimpleStrings(reply: ReplySink, items: readonly string[]): void {
   reply.setHeader(items.length);
   for (const word of items) reply.simple(word);

@@ -88,7 +88,7 @@ function nameFilter(args: readonly string[]): ((command: Command) => boolean) | 
   return (command) => category !== undefined && command.categories.has(category);
 }
 
-/** The command that `given` calls; null after an error reply, when `given` is not a valid call of a command with keys. */
+/** The command that `given` calls; null after an error reply, if `given` is not a valid call of a command with keys. */
 function calledCommand(client: Client, given: Request): Command | null {
   const { reply, server } = client;
   const command = server.commands.findCalled(given);

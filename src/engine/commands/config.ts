@@ -67,16 +67,12 @@ function set(client: Client, request: Request): void {
   if (!isSettled) blocking.block(client, 0, null, () => undefined);
 }
 
-/** Whether a directive with the values `no`, `yes` and `local` permits something to a client. */
 function allows(client: Client, permission: 'no' | 'yes' | 'local'): boolean {
   if (permission !== 'local') return permission === 'yes';
   return client.connection !== null && isLocal(client.connection);
 }
 
-/**
- * Writes the configuration file and replies.
- * @param force write every directive, also those that have their default value
- */
+/** @param force also write the directives that have their default value */
 function rewriteFile(client: Client, force: boolean): void {
   const { reply, server } = client;
   const { config, configWriter, blocking } = server;
@@ -146,7 +142,6 @@ function help(client: Client): void {
   ]);
 }
 
-/** Registers the DEBUG subcommand that concerns the configuration. */
 export function registerConfigDebugging(server: Server): void {
   server.debugSubcommands.set('config-rewrite-force-all', (client) => {
     rewriteFile(client, true);

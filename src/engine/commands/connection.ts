@@ -16,10 +16,7 @@ const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disa
 const HELLO_NEEDS_AUTHENTICATION =
   'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time';
 
-/**
- * Authenticates the client as that user if the password is right; otherwise replies with an error and logs
- * the failure.
- */
+/** After a wrong password it replies with an error, logs the failure and returns false. */
 function authenticate(client: Client, username: string, password: string): boolean {
   const { acl } = client.server;
   const user = acl.authenticate(username, password);

@@ -6,7 +6,6 @@ import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { invalidExpireTime, NOT_AN_INTEGER } from './error-texts.js';
 
-/** The form of an expire time: in seconds or milliseconds, relative to now or to the Unix epoch. */
 export interface ExpireForm {
   readonly inSeconds: boolean;
   readonly isRelative: boolean;
@@ -54,7 +53,7 @@ export function expireTimeAt(
   return NaN;
 }
 
-/** Version 0.1 sends the greatest time to its replicas and its AOF as 2^63. */
+/** Version 0.1 wrote the maximum expire time to its AOF and its replicas as 2^63. */
 function roundedTimeAt(request: Request, index: number): bigint | null {
   return request.isWord(index, '9223372036854776000') ? INT64_MAX : null;
 }
@@ -79,7 +78,7 @@ export function applyExpiry(client: Client, request: Request, entry: Entry, atMs
   }
 }
 
-/** Removes the expire time of a key; false when it had none. */
+/** Returns false if the key had no expire time. */
 export function clearExpiry(entry: Entry): boolean {
   if (entry.expiresAtMs === null) return false;
   entry.setExpiry(null);

@@ -8,10 +8,7 @@ const GRAPH_ROWS = 4;
 const STEPS = ['_', 'o', '#'] as const;
 const SLOW_MS = 100;
 
-/**
- * Draws a column for each sample; the highest one fills all rows. The age of a sample stands below its
- * column.
- */
+/** Draws a column for each sample, with the sample's age below it. The highest sample fills all rows. */
 export function drawGraph(name: string, event: LatencyEvent, nowMs: number): string {
   const samples = event.samples.slice(-GRAPH_WIDTH);
   const high = maxOf(samples.map(({ latencyMs }) => latencyMs));
@@ -27,7 +24,7 @@ export function drawGraph(name: string, event: LatencyEvent, nowMs: number): str
   return [title, '-'.repeat(GRAPH_WIDTH), ...rows, '', ...ageRows, ''].join('\n');
 }
 
-/** The character of a column in a row. Rows are counted from the bottom. */
+/** Rows are counted from the bottom. */
 function cellOf(sample: LatencySample, low: number, high: number, row: number): string {
   const share = high === low ? 1 : (sample.latencyMs - low) / (high - low);
   const height = Math.round(share * (GRAPH_ROWS * STEPS.length - 1));
@@ -43,7 +40,6 @@ function formatAge(seconds: number): string {
   return `${Math.floor(seconds / 86400)}d`;
 }
 
-/** The report about all events, with advice. */
 export function describeLatency(events: ReadonlyMap<string, LatencyEvent>, isEnabled: boolean): string {
   if (!isEnabled && events.size === 0) {
     return 'Latency monitoring is off. CONFIG SET latency-monitor-threshold <milliseconds> switches it on.\n';

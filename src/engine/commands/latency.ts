@@ -55,7 +55,6 @@ function doctor(client: Client): void {
   client.reply.verbatim('txt', describeLatency(events, thresholdMs > 0));
 }
 
-/** The commands and subcommands that have a histogram. */
 function withHistogram(commands: Iterable<Command>): Command[] {
   return [...commands].flatMap((command) => [
     ...(command.latency === null ? [] : [command]),

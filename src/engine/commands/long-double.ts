@@ -19,10 +19,7 @@ const MANTISSA_BITS = 64;
 const OVERFLOW_EXPONENT = 16384;
 /** Values below 2 ** -16445 are out of range. */
 const UNDERFLOW_EXPONENT = -16444;
-/**
- * A number with a decimal exponent beyond this is out of range for any digits, of which there are at most
- * 5120.
- */
+/** Beyond this decimal exponent every number is out of range, because a number has at most 5120 digits. */
 const EXPONENT_BOUND = 12000;
 /** A longer text is not accepted as a number. */
 export const MAX_FLOAT_LENGTH = 5119;
@@ -55,10 +52,7 @@ function longDoubleIn({ bytes, start, length }: ByteRange): LongDouble | null {
   return length > MAX_FLOAT_LENGTH ? null : parseLongDouble(sliceBytes(bytes, start, length));
 }
 
-/**
- * Parses a text as Redis does with strtold; null when the text is not a number, is `nan` or exceeds the
- * format.
- */
+/** Parses as Redis does with strtold; null if the text is not a number, is `nan` or is out of range. */
 export function parseLongDouble(text: string): LongDouble | null {
   if (text.length > MAX_FLOAT_LENGTH) return null;
   if (INFINITE.test(text)) return 'infinite';

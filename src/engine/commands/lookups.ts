@@ -10,7 +10,6 @@ import type { CommandHandler } from '../server/dispatch/command.js';
 import { handleOf, type ValueType } from '../../data/value-types/value-type.js';
 import { WRONG_TYPE } from './error-texts.js';
 
-/** The handle for reading the key in an argument. */
 export function readAs<Handle>(
   client: Client,
   request: Request,

@@ -16,7 +16,7 @@ export function mayAllocate(client: Client, bytes: number): boolean {
   return false;
 }
 
-/** As {@link mayAllocate}, for an in-place change of a string that has at least this length afterwards. It makes the string writable. */
+/** As {@link mayAllocate}, for an in-place change of a string to at least `length` bytes. It also makes the string writable. */
 export function mayGrow(client: Client, entry: Entry, length: number): boolean {
   if (!mayAllocate(client, entry.bytesToResize(Math.max(length, entry.length)))) return false;
   entry.makeWritable(TypeCode.String);

@@ -13,9 +13,7 @@ const LITTLE_MEMORY_BYTES = 32 * 1024 * 1024;
 const PEAK_RATIO = 1.5;
 const RESIDENT_RATIO = 2;
 
-/**
- * MEMORY USAGE. The option SAMPLES is accepted but has no effect, because every value tracks its own size.
- */
+/** The option SAMPLES is accepted but has no effect, because every value tracks its own size. */
 function usage(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, database } = client;
@@ -36,7 +34,6 @@ function usage(client: Client, request: Request): void {
   else reply.integer(entry.memoryBytes);
 }
 
-/** A value of MEMORY STATS: integers for bytes and counts, doubles for percentages and ratios. */
 type Statistic =
   | { readonly integer: number }
   | { readonly double: number }

@@ -25,7 +25,7 @@ function unload({ reply }: Client): void {
   reply.error('ERR Error unloading module: no such module with that name');
 }
 
-/** Permits a subcommand according to the directive `enable-module-command`. */
+/** Applies the directive `enable-module-command` to a subcommand. */
 function guarded(handler: CommandHandler): CommandHandler {
   return (client, request) => {
     const { connection, reply, server } = client;

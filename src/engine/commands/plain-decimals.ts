@@ -131,7 +131,7 @@ class DoubleDouble {
     const power = floatView.getFloat64(0);
     const isBelowPower = Math.abs(high) === power && high < 0 !== low < 0;
     const unit = power / (isBelowPower ? 2 ** 64 : 2 ** 63);
-    // The last place of this number is the unit, so the addition does the rounding.
+    // The unit in the last place of `shift` is `unit`, so adding `shift` does the rounding.
     const shift = unit * 1.5 * 2 ** 52;
     this.low = low + shift - shift;
     return Math.abs(this.low - low) <= unit * NEARLY_HALF;

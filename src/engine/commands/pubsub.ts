@@ -43,7 +43,7 @@ function unsubscribeFrom(kind: SubscriptionKind): CommandHandler {
 function publish(client: Client, request: Request, isSharded: boolean): void {
   const { pubsub, cluster, propagation, pause, buffers } = client.server;
   const messageBytes = request.lengthOf(2);
-  // For the memory check a message counts once for each subscriber. Short messages always pass, because sentinels' messages must.
+  // The memory check counts a message once per subscriber. Short messages are exempt, so that those of sentinels always pass.
   const receiversOfLong =
     messageBytes > SHORT_MESSAGE_BYTES ? pubsub.countReceivers(request.text(1), isSharded) : null;
   if (receiversOfLong !== null && !mayAllocate(client, messageBytes * receiversOfLong)) return;
@@ -66,10 +66,6 @@ function publish(client: Client, request: Request, isSharded: boolean): void {
   client.reply.integer(receivers);
 }
 
-/**
- * PUBSUB CHANNELS and SHARDCHANNELS: the channels with subscribers, optionally only those that match a
- * pattern.
- */
 function writeChannels(client: Client, args: string[], channels: BytesMap<ReadonlySet<Client>>): void {
   const names = [...channels.keys()].filter(
     (name) => (args.length < 3 || matchesGlob(args[2], name)) && shownSubscribers(client, channels, name) > 0,

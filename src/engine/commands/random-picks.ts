@@ -14,10 +14,7 @@ const DRAWN_SHARE = 3;
 const SHORT_LIST = 32;
 /** The number of elements written between two checks of the client's output buffer. */
 const ELEMENTS_PER_CHECK = 10_000;
-/**
- * The largest reply, independent of the limits of output buffers. A larger one could exhaust the memory of
- * the process.
- */
+/** A larger reply could exhaust the memory of the process, so this limit is independent of the output buffer limits. */
 const MAX_REPLY_BYTES = 2 ** 31;
 
 /**

@@ -15,7 +15,6 @@ export interface ScanOptions {
   count: number;
   /** Null when every name matches. */
   pattern: Glob | null;
-  /** SCAN only: the type of the keys to return. */
   type: string | null;
   /** False after NOVALUES or NOSCORES. */
   withValues: boolean;

@@ -9,7 +9,6 @@ import { shutdownOptionsOf, type ShutdownOptions } from '../server/shutdown.js';
 import { wallMicroseconds } from '../server/statistics/wall-clock.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 
-/** The options of SHUTDOWN; null when they are invalid. */
 function readShutdown(args: readonly string[]): ShutdownOptions | 'abort' | null {
   const words = args.slice(1);
   if (words.length > 0 && words.every((word) => isWord(word, 'abort'))) return 'abort';
@@ -18,7 +17,7 @@ function readShutdown(args: readonly string[]): ShutdownOptions | 'abort' | null
   return shutdownOptionsOf(options);
 }
 
-/** SHUTDOWN. The client is blocked and gets a reply only if the shutdown fails. */
+/** The client is blocked, and gets a reply only if the shutdown fails. */
 function shutdown(client: Client, request: Request): void {
   const { server, reply } = client;
   const requested = readShutdown(request.texts());
@@ -71,7 +70,7 @@ function time(client: Client): void {
   client.reply.bulk(String(microseconds % 1e6));
 }
 
-/** LOLWUT: draws a vedette (a mounted sentry) on a hill under random stars, and the version. */
+/** Draws a vedette (a mounted sentry) on a hill under random stars, and the version. */
 function lolwut(client: Client): void {
   const { random } = client.server.platform;
   const sky = Array.from({ length: 3 }, () =>

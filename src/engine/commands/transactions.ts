@@ -83,7 +83,6 @@ function executeFrom(
   transaction.release();
 }
 
-/** The error when the access rules were changed between the queueing of a command and EXEC. */
 function changedRulesText(denial: string): string {
   const reason = denial.replace(/^NOPERM /, '');
   return (

@@ -5,16 +5,13 @@
 import { MAX_VALUE_BYTES, STRING_TOO_LONG } from '../../base/resp/string-limits.js';
 import type { Client } from '../server/clients/client.js';
 
-/**
- * The limit for a client. Commands from a master, the AOF or the source of a slot migration have already been checked, so only the limit of
- * the process applies to them.
- */
+/** Commands from a master, the AOF or a slot migration were already checked, so only the process's limit applies to them. */
 export function maxValueBytes(client: Client): number {
   if (client.isTrusted || client.isImportingSlots) return MAX_VALUE_BYTES;
   return Math.min(client.server.config.values['proto-max-bulk-len'], MAX_VALUE_BYTES);
 }
 
-/** Checks the length of a new value. Returns false after an error reply when it exceeds the limit. */
+/** Returns false after an error reply. */
 export function mayHaveLength(client: Client, lengthBytes: number): boolean {
   if (lengthBytes <= maxValueBytes(client)) return true;
   client.reply.error(STRING_TOO_LONG);

@@ -10,14 +10,12 @@ import type { TargetLink } from './target-link.js';
 export interface AbandonedLink {
   readonly host: string;
   readonly port: number;
-  /** The command with which the target closes the connection. */
   readonly killCommand: readonly string[];
 }
 
 export class AbandonedLinks {
   private links: readonly AbandonedLink[] = [];
 
-  /** Remembers a link that is closed before the target has replied to all commands. */
   add({ host, port, identity }: TargetLink): void {
     // Without an identity no key was sent yet, or the target did not reply to CLIENT INFO.
     if (identity === null) return;
@@ -38,7 +36,7 @@ export class AbandonedLinks {
       : this.links.filter((link) => link.host === host && link.port === port);
   }
 
-  /** Forgets a link after the target has replied to its CLIENT KILL. */
+  /** Called after the target has replied to the link's CLIENT KILL. */
   remove(closed: AbandonedLink): void {
     this.links = this.links.filter((link) => link !== closed);
   }

@@ -42,7 +42,6 @@ export interface DialectAttempt {
   readonly isSecond: boolean;
 }
 
-/** A key to send once more. */
 interface ResentKey {
   readonly key: string;
   readonly replaces: boolean;
@@ -50,7 +49,6 @@ interface ResentKey {
   readonly secondDialect?: Dialect;
 }
 
-/** A key that is held here and being sent to the target. */
 export class KeyInTransit {
   sizeBytes = 0;
 
@@ -109,17 +107,14 @@ export class KeySender {
     return this.request.copies ? null : this.context.server.targetCopies;
   }
 
-  /** Whether every key has been serialised. */
   get hasNoMoreKeys(): boolean {
     return this.toResend.length === 0 && this.nextKey === this.keys.length;
   }
 
-  /** The number of commands to which the target has not replied. */
   get pendingCount(): number {
     return this.pending.length;
   }
 
-  /** Whether some bytes have not been written to the connection yet. */
   get isSending(): boolean {
     return this.outgoing.length > 0 || this.large !== null;
   }
@@ -148,7 +143,6 @@ export class KeySender {
     return true;
   }
 
-  /** Writes serialised bytes until the connection is congested. */
   writeTo(link: TargetLink): void {
     while (!link.isCongested) {
       const piece = this.outgoing.popFront();
@@ -262,10 +256,7 @@ export class KeySender {
     return command.length;
   }
 
-  /**
-   * Sends CLIENT KILL for abandoned connections to the target. The target could otherwise read an older value of the
-   * key from one of them later.
-   */
+  /** Sends CLIENT KILL for abandoned connections, because the target could later read an older value of the key from one. */
   private closeAbandonedLinks(): void {
     const { host, port, removesCopies } = this.request;
     const links = this.context.links.abandoned;

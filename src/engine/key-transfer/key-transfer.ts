@@ -77,13 +77,13 @@ export class KeyTransfer implements LinkUser {
     this.client = null;
   }
 
-  /** Waits for the replies to the keys that were sent, and sends no more: the server is shutting down. */
+  /** Called at shutdown. Waits for the replies to the keys that were sent, and sends no more. */
   stop(): void {
     this.isStopping = true;
     this.schedule();
   }
 
-  /** Aborts immediately. Keys that have not been deleted here stay. */
+  /** Keys that have not been deleted yet stay on this server. */
   abort(errorText: string): void {
     if (this.isOver) return;
     this.link?.close();
@@ -115,7 +115,7 @@ export class KeyTransfer implements LinkUser {
     this.finish();
   }
 
-  /** The error is reported at the end. Keys that the target accepts in spite of it are moved. */
+  /** The error is reported at the end. Keys that the target still accepts are moved. */
   onOutdatedCredentials(error: ReplyError): void {
     this.refusal ??= error;
   }
@@ -244,7 +244,6 @@ export class KeyTransfer implements LinkUser {
     server.scheduleTurnEnd();
   }
 
-  /** Whether writes are paused by CLIENT PAUSE or for a failover. */
   private get areWritesPaused(): boolean {
     const { pause } = this.context.server;
     return pause.isActive && pause.purposes.some((purpose) => purpose !== 'shutdown');

@@ -25,7 +25,7 @@ export class LinkCache {
     return this.idle.length;
   }
 
-  /** Takes the most recently used link to a target out of the cache, or opens a new one. */
+  /** Prefers the most recently used link in the cache, and otherwise opens a new one. */
   acquire(host: string, port: number): TargetLink {
     const position = this.idle.findLastIndex(({ link }) => link.host === host && link.port === port);
     if (position === -1) return this.open(host, port);
@@ -36,7 +36,6 @@ export class LinkCache {
     return new TargetLink(this.network, host, port);
   }
 
-  /** Puts a link into the cache after its MIGRATE has ended. */
   release(link: TargetLink): void {
     link.becomeIdle(() => {
       this.idle = this.idle.filter((other) => other.link !== link);
@@ -45,7 +44,6 @@ export class LinkCache {
     if (this.idle.length > MAX_IDLE_LINKS) this.idle.shift()?.link.close();
   }
 
-  /** Closes links that have been idle for too long. */
   closeIdle(): void {
     const limitMs = this.monotonicMs() - MAX_IDLE_MS;
     while (this.idle.length > 0 && this.idle[0].sinceMs < limitMs) this.idle.shift()?.link.close();

@@ -71,18 +71,17 @@ export class Migration {
     });
   }
 
-  /** How many MIGRATE commands are running. */
   get runningCount(): number {
     return this.transfers.size;
   }
 
-  /** This server became a replica or a master. Running transfers end, because they belong to the former role. */
+  /** Running transfers end, because they belong to the server's former role. */
   roleChanged(): void {
     for (const transfer of this.transfers) transfer.abort(ROLE_CHANGED);
     this.removal?.abort(ROLE_CHANGED);
   }
 
-  /** Ends all transfers and connections. Unacknowledged keys stay here. */
+  /** Unacknowledged keys stay on this server. */
   close(): void {
     for (const transfer of this.transfers) transfer.abort(SHUTTING_DOWN);
     this.removal?.abort(SHUTTING_DOWN);

@@ -11,7 +11,6 @@ export const DEFAULT_TIMEOUT_MS = 1000;
 const KEY_POSITION = 3;
 const FIRST_OPTION = 6;
 
-/** The arguments of AUTH. */
 export type Credentials = readonly [password: string] | readonly [user: string, password: string];
 
 export interface MigrateRequest {
@@ -24,7 +23,6 @@ export interface MigrateRequest {
   readonly copies: boolean;
   /** An internal request, not a command option: the keys stay here, and their copies at the target are deleted. */
   readonly removesCopies?: true;
-  /** REPLACE: existing keys at the target are replaced. */
   readonly replaces: boolean;
   readonly credentials: Credentials | null;
   /** Positions of passwords and user names, which logs and other clients must not show. */
@@ -36,15 +34,12 @@ interface Options {
   copies: boolean;
   replaces: boolean;
   credentials: Credentials | null;
-  /** Positions of passwords and user names. */
   readonly secrets: number[];
-  /** Position of the first key. */
   firstKey: number;
   /** Position after the last key. */
   keysEnd: number;
 }
 
-/** Parses the arguments; returns an error text when they are invalid. */
 export function parseRequest(args: readonly string[]): MigrateRequest | string {
   const options = parseOptions(args);
   if (typeof options === 'string') return options;
@@ -66,7 +61,7 @@ export function parseRequest(args: readonly string[]): MigrateRequest | string {
   };
 }
 
-/** Positions of the keys; null when the arguments are invalid. */
+/** Null if the arguments are invalid. */
 export function keyPositions(args: readonly string[]): number[] | null {
   const options = parseOptions(args);
   if (typeof options === 'string') return null;
@@ -75,7 +70,7 @@ export function keyPositions(args: readonly string[]): number[] | null {
   return positions;
 }
 
-/** Positions of passwords and user names; empty when the arguments are invalid. */
+/** Empty if the arguments are invalid. */
 export function secretPositions(args: readonly string[]): number[] {
   const options = parseOptions(args);
   return typeof options === 'string' ? [] : options.secrets;

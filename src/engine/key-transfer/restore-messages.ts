@@ -25,7 +25,6 @@ export class RestoreMessages {
   /** @param command RESTORE-ASKING in cluster mode, because a node that imports a slot accepts it for that slot */
   constructor(private readonly command: 'RESTORE' | 'RESTORE-ASKING') {}
 
-  /** Bytes in the batch. */
   get batchBytes(): number {
     return this.used;
   }
@@ -110,7 +109,6 @@ export function deletionOf(key: string, anyPayload: Buffer, isOfCopy: boolean): 
   ]);
 }
 
-/** The end of a RESTORE command, after the payload. */
 export function tailOf(replaces: boolean): Buffer {
   return Buffer.from(replaces ? END_REPLACE : END, 'latin1');
 }

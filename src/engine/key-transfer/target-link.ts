@@ -11,17 +11,15 @@ import type { Dialect } from '../../data/rdb/dialect.js';
 import { encodeCommand } from '../../base/resp/command-writer.js';
 import type { Credentials } from './request.js';
 
-/** With this many unsent bytes a link is congested: more would only take memory here. */
+/** With this many unsent bytes a link is congested, because further bytes would only use memory on this server. */
 const CONGESTION_BYTES = 256 * 1024;
 
-/** Why a link was closed while it had a user. */
 export interface LinkFailure {
   /** The host name could not be resolved. */
   readonly isUnreachable: boolean;
 }
 
 export interface LinkUser {
-  /** The target has accepted the connection. */
   onConnected(): void;
   /** The connection is established, authenticated, and the database selected. */
   onReady(): void;
@@ -40,7 +38,7 @@ export interface LinkUser {
 /** How the target identifies a connection. */
 export interface LinkIdentity {
   readonly id: string;
-  /** The address of this side as the target sees it. With address translation this side sees another one. */
+  /** This side's address as the target sees it. With NAT it differs from the local address. */
   readonly address: string;
 }
 
@@ -77,7 +75,6 @@ export class TargetLink implements ConnectionHandler {
     this.connection = network.connect({ host, port }, {}, this);
   }
 
-  /** Whether the connection has ever been established. */
   get hasConnected(): boolean {
     return this.wasConnected;
   }
@@ -141,13 +138,13 @@ export class TargetLink implements ConnectionHandler {
     });
   }
 
-  /** Ends the use of the link. All its commands must have their replies. */
+  /** All commands on the link must have received their replies. */
   becomeIdle(onLoss: () => void): void {
     this.user = null;
     this.onIdleLoss = onLoss;
   }
 
-  /** Sends bytes. The caller must not change them afterwards. */
+  /** The caller must not change the bytes afterwards. */
   write(bytes: Buffer): void {
     if (this.state === 'ready') this.connection.write(bytes);
   }
@@ -224,7 +221,6 @@ export class TargetLink implements ConnectionHandler {
   }
 }
 
-/** Parses a reply to CLIENT INFO. */
 function identityIn(line: string): LinkIdentity | null {
   const [, id, address] = /^id=([0-9]+) addr=(\S+) /.exec(line) ?? [];
   return id === undefined || address === undefined ? null : { id, address };

@@ -20,14 +20,13 @@ const MINUTE_MS = 60_000;
 
 export const NO_ACCESS_VALUES: Access = { idleSeconds: -1, frequency: -1 };
 
-/** Returns a function that reads the access values of an entry for a snapshot, under a `maxmemory-policy`. */
 export function accessReader(policy: string, nowMark: number): (entry: Entry) => Access {
   if (policy.includes('lfu')) return (entry) => ({ idleSeconds: -1, frequency: entry.access & 0xff });
   if (!/-lr[um]$/.test(policy)) return () => NO_ACCESS_VALUES;
   return (entry) => ({ idleSeconds: (nowMark - entry.access) & CLOCK_MASK, frequency: -1 });
 }
 
-/** The access mark for an entry with these values, or `nowMark` when they say nothing under this policy. */
+/** Returns `nowMark` if the values mean nothing under this policy. */
 export function markFor(access: Access, policy: string, nowMark: number, nowMs: number): number {
   const { idleSeconds, frequency } = access;
   if (idleSeconds === -1 && frequency === -1) return nowMark;

@@ -57,7 +57,6 @@ export function persistenceCommands(persistence: Persistence): CommandSpec[] {
   ];
 }
 
-/** DEBUG subcommands, by name. */
 export function persistenceDebugSubcommands(persistence: Persistence): [string, CommandHandler][] {
   return [
     ['reload', (client, request) => reload(persistence, client, request.texts())],
@@ -121,10 +120,7 @@ function cancelSave(saving: Persistence['saving'], { reply }: Client): void {
   else reply.error('ERR Background saving is currently not in progress or scheduled');
 }
 
-/**
- * DEBUG RELOAD [NOSAVE] [NOFLUSH] [MERGE]: saves the dataset, empties the keyspace and loads it again. The server is
- * blocked meanwhile.
- */
+/** DEBUG RELOAD [NOSAVE] [NOFLUSH] [MERGE]: saves, empties and reloads the dataset. The server is blocked meanwhile. */
 function reload(persistence: Persistence, client: Client, args: readonly string[]): void {
   const { server, reply } = client;
   const { saving, loading, snapshots } = persistence;

@@ -9,7 +9,6 @@ const FILE_MODE = 0o644;
 const TEXT =
   'This replica has discarded its dataset for a snapshot of its master, and has not loaded that snapshot.\n';
 
-/** The reason why a save or a rewrite is refused. */
 export const DATASET_LOST =
   'This replica has lost its dataset, and keeps its files until it has synchronised';
 

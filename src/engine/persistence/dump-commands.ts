@@ -195,7 +195,7 @@ function refusalOfMove({ server, isTrusted }: Client, request: Request, sizeByte
   return isChecked ? server.memory.refusalOfMovedKey(sizeBytes) : null;
 }
 
-/** Parses the options of RESTORE. Returns the text of the error if they are invalid or the key exists. */
+/** Returns the error text if the options are invalid or the key exists. */
 function optionsFor({ database }: Client, request: Request): RestoreOptions | string {
   const options = restoreOptions(request);
   if (typeof options === 'string' || options.replace || !database.at(request, 1).forPeek().exists)

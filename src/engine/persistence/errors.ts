@@ -1,7 +1,6 @@
 /** The errors of persistence, besides the RdbError of a bad snapshot. */
 import { RdbError } from '../../data/rdb/errors.js';
 
-/** A snapshot file that cannot be loaded, with the reason and, for a corrupt file, the offset. */
 export class DatasetLoadError extends Error {
   override readonly name = 'DatasetProblem';
 

@@ -74,7 +74,7 @@ export class FileLocks {
     return problem !== null;
   }
 
-  /** Releases all locks, because the next server may start as soon as this one has closed its port. */
+  /** Needed at shutdown, because the next server may start as soon as this one has closed its port. */
   releaseAll(): void {
     for (const { lock } of this.held.values()) lock?.release();
     this.held.clear();

@@ -38,7 +38,7 @@ export class Loading {
 
   constructor(private readonly server: Server) {}
 
-  /** Begins the loading state. With `isAsync` the dataset is loaded beside the old one, which clients still see. */
+  /** With `isAsync` the dataset is loaded beside the old one, which clients still see. */
   begin(totalBytes: number, isAsync: boolean): void {
     const { server } = this;
     const { clock } = server.platform;
@@ -56,7 +56,6 @@ export class Loading {
     progress.pace.update(bytes, progress.totalBytes);
   }
 
-  /** Ends the loading state. */
   end(): void {
     this.progress = null;
     this.server.persistenceStatus.loading = null;
@@ -64,10 +63,6 @@ export class Loading {
     expectGrowth(0);
   }
 
-  /**
-   * Makes a loader with the configured options.
-   * @param dropsExpired see {@link LoadOptions}
-   */
   newLoader(keyspace: Keyspace, dropsExpired: boolean, overrides: Partial<LoadOptions> = {}): KeyspaceLoader {
     const { config, datasetClock, log } = this.server;
     const options: LoadOptions = {
@@ -82,7 +77,6 @@ export class Loading {
     return new KeyspaceLoader(keyspace, options, log);
   }
 
-  /** Records the result of a finished loader for INFO. */
   recordResult(loader: KeyspaceLoader): void {
     const { persistenceStatus: status } = this.server;
     status.lastLoadKeysLoaded = loader.keysLoaded;

@@ -29,7 +29,6 @@ export class Persistence {
   readonly temporaries: TemporaryFiles;
   readonly locks: FileLocks;
   readonly datasetLoss: DatasetLoss;
-  /** Makes the snapshots that replication sends. */
   readonly replicaSnapshots: ReplicaSnapshots;
   /** False after DEBUG SET-SKIP-CHECKSUM-VALIDATION: RESTORE then accepts payloads with a wrong checksum. */
   verifiesChecksums = true;
@@ -69,7 +68,6 @@ export class Persistence {
   /** Whether the server has started with an AOF that it had written before. An empty AOF then means that the data were deleted. */
   hasFoundLog = false;
 
-  /** The path prefixes of all temporary files. */
   get temporaryPrefixes(): string[] {
     return [...this.temporaries.prefixes, replacementPrefix(this.datasetLoss.path)];
   }

@@ -17,7 +17,6 @@ import {
 } from './snapshot/version-choice.js';
 import type { Snapshots } from './snapshots.js';
 
-/** The parts of the dataset that a replica has requested. */
 export interface SnapshotContents {
   readonly data: boolean;
   readonly functions: boolean;
@@ -31,11 +30,9 @@ export interface RdbReceiver {
   onEnd(error: Error | null): void;
 }
 
-/** A running snapshot. */
 export interface SnapshotJob {
-  /** Stops the snapshot, because it is no longer needed. Nothing is called back afterwards. */
+  /** Nothing is called back afterwards. */
   abort(): void;
-  /** Holds the bytes back until {@link resume}. */
   pause(): void;
   resume(): void;
 }
@@ -57,22 +54,19 @@ export class ReplicaSnapshots {
     return this.saving.path;
   }
 
-  /** As {@link Snapshots.preferredVersion}. */
   get preferredVersion(): WritableRdbVersion {
     return this.snapshots.preferredVersion;
   }
 
-  /** As {@link Snapshots.versionFor}. */
   versionFor(reader: Reader): WritableRdbVersion | UnwritableData {
     return this.snapshots.versionFor(reader);
   }
 
-  /** As {@link configuredBackLengths}. */
   backLengths(isRecent?: boolean): BackLengthForm {
     return configuredBackLengths(this.server.config, isRecent);
   }
 
-  /** Whether the snapshot file is to have this version. */
+  /** Whether the snapshot file is written in this version. */
   isFileVersion(version: WritableRdbVersion): boolean {
     return version === this.snapshots.fileVersion;
   }
@@ -82,13 +76,11 @@ export class ReplicaSnapshots {
     return this.snapshots.functions;
   }
 
-  /** Registers a callback for each time that {@link isBusy} becomes false. */
   onIdle(callback: () => void): void {
     this.snapshots.idleListeners.push(callback);
     this.saving.idleListeners.push(callback);
   }
 
-  /** Saves the current dataset to the snapshot file. */
   saveFile(
     format: SnapshotFormat,
     position: StreamPosition | null,
@@ -114,7 +106,6 @@ export class ReplicaSnapshots {
     };
   }
 
-  /** Streams the current dataset. */
   stream(
     { version, backLengths }: SnapshotFormat,
     position: StreamPosition | null,

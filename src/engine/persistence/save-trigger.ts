@@ -7,7 +7,7 @@
  */
 import type { SavePoint } from '../../base/config/special-types.js';
 
-/** CONFIG_BGSAVE_RETRY_DELAY in Redis: the time after a failure during which no save starts by itself. */
+/** CONFIG_BGSAVE_RETRY_DELAY in Redis: the time after a failure during which no automatic save starts. */
 export const RETRY_DELAY_MS = 5000;
 /**
  * The time after a failure until a save is tried without a save point or a BGSAVE. Redis has no such retry. The delay
@@ -30,7 +30,6 @@ export interface SavingState {
   readonly refusesWrites: boolean;
 }
 
-/** The reason for a save. */
 export type DueSave =
   | { readonly reason: 'save-point'; readonly point: SavePoint }
   | { readonly reason: 'scheduled' }
@@ -40,7 +39,6 @@ export type DueSave =
    */
   | { readonly reason: 'writes-refused' };
 
-/** Null while no save is due. */
 export function dueSave(state: SavingState): DueSave | null {
   if (state.lastSaveFailed && state.sinceAttemptMs <= RETRY_DELAY_MS) return null;
   const point = state.savePoints.find(

@@ -23,7 +23,6 @@ const MISCONF =
   'snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs for details about the RDB ' +
   'error.';
 
-/** Called at the end of a background save: with null, or with the reason why there is no new file. */
 export type BackgroundSaveListener = (error: Error | null) => void;
 
 interface RunningSave {
@@ -36,7 +35,6 @@ interface RunningSave {
 }
 
 export class Saving {
-  /** Called whenever a background save has ended. */
   readonly idleListeners: (() => void)[] = [];
   private running: RunningSave | null = null;
   private isScheduled = false;
@@ -70,18 +68,16 @@ export class Saving {
     });
   }
 
-  /** The path of the snapshot file, from the current `dir` and `dbfilename`. */
   get path(): string {
     const { dir, dbfilename } = this.server.config.values;
     return textFromBytes(`${dir}/${dbfilename}`);
   }
 
-  /** Whether a background save is running. It ends when the new file is in its place. */
+  /** A background save runs until the new file has replaced the old one. */
   get isRunning(): boolean {
     return this.running !== null;
   }
 
-  /** Whether SAVE and BGSAVE have to wait. */
   get isBusy(): boolean {
     return this.running !== null || this.snapshots.isRunning;
   }
@@ -159,14 +155,13 @@ export class Saving {
     this.isScheduled = true;
   }
 
-  /** Cancels {@link schedule}. Returns false if no save was scheduled. */
+  /** Returns false if no save was scheduled. */
   unschedule(): boolean {
     const wasScheduled = this.isScheduled;
     this.isScheduled = false;
     return wasScheduled;
   }
 
-  /** Aborts a running background save. */
   abort(reason: string): void {
     const { running } = this;
     if (running === null) return;

@@ -28,18 +28,13 @@ export class Snapshots {
   private keptFunctions: readonly string[] = [];
   /** Returns the current position of the replication stream. Replication sets this function. */
   streamPosition: () => StreamPosition | null = () => null;
-  /**
-   * Returns the stream position for a snapshot that replaces this server's own files. Such a snapshot can have a position while the stream
-   * has none.
-   */
+  /** The stream position for a snapshot that replaces this server's own files. It can exist while the stream has none. */
   filePosition: () => StreamPosition | null = () => null;
   /** Functions that return the auxiliary fields for state that travels with the dataset, by field name. An empty field is left out. */
   readonly auxFields = new Map<string, () => string>();
   /** Returns the commands that represent the auxiliary fields in an AOF base of commands. */
   baseCommands: () => readonly (readonly string[])[] = () => [];
-  /** Called whenever a snapshot has begun. */
   readonly beginListeners: (() => void)[] = [];
-  /** Called whenever a snapshot has ended and another may begin. */
   readonly idleListeners: (() => void)[] = [];
 
   private walk: SnapshotWalk | null = null;
@@ -65,10 +60,7 @@ export class Snapshots {
     return this.server.functions?.sources() ?? this.keptFunctions;
   }
 
-  /**
-   * Installs the function libraries of a loaded snapshot: in place of the current ones, or in addition to them. Returns the problem with
-   * them, or null.
-   */
+  /** Installs the function libraries of a loaded snapshot. Returns the error text, or null. */
   installFunctions(sources: readonly string[], policy: RestorePolicy = 'flush'): string | null {
     const { server } = this;
     if (server.functions === null) {
@@ -80,7 +72,6 @@ export class Snapshots {
     return problem;
   }
 
-  /** The frame of a snapshot that is about to begin. */
   newFrame(
     version: WritableRdbVersion,
     position: StreamPosition | null,
@@ -89,12 +80,10 @@ export class Snapshots {
     return this.frame(version, position, withFunctions, 'transfer');
   }
 
-  /** The frame of the base of an AOF. */
   newBaseFrame(version: WritableRdbVersion, position: StreamPosition | null = null): SnapshotFrame {
     return this.frame(version, position, true, 'base');
   }
 
-  /** The frame of the server's own snapshot file. */
   newFileFrame(version: WritableRdbVersion, position: StreamPosition | null): SnapshotFrame {
     return this.frame(version, position, true, 'file');
   }
@@ -104,7 +93,6 @@ export class Snapshots {
     return this.server.config.values['rdb-version'] === 11 ? 11 : 10;
   }
 
-  /** The version of a snapshot of the current dataset for a reader. */
   versionFor(reader: Reader): WritableRdbVersion | UnwritableData {
     this.server.catchUp();
     const found = newestExtendedKey(this.server.keyspace);
@@ -187,7 +175,6 @@ export class Snapshots {
     return (this.fingerprintWalk = new FingerprintWalk(keyspace, platform, this.functions, fingerprint));
   }
 
-  /** Aborts the running snapshot, if there is one. */
   abort(reason: string): void {
     this.walk?.abort(reason);
   }

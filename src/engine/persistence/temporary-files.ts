@@ -18,7 +18,6 @@ export class TemporaryFile {
   readonly handle: FileHandle;
   private isTemporary = true;
 
-  /** @throws the system's error */
   constructor(
     private readonly disk: Disk,
     readonly path: string,
@@ -29,7 +28,6 @@ export class TemporaryFile {
     this.handle = disk.openSync(path, 'create', mode);
   }
 
-  /** @throws the system's error */
   replace(finalPath: string): void {
     this.disk.renameSync(this.path, finalPath);
     this.gone(null);
@@ -70,12 +68,10 @@ export class TemporaryFiles {
 
   constructor(private readonly server: Server) {}
 
-  /** The path prefixes of all temporary files. */
   get prefixes(): string[] {
     return KINDS.map((kind) => this.prefixOf(kind));
   }
 
-  /** @throws the system's error */
   create(kind: TemporaryKind): TemporaryFile {
     const { platform, runId, log } = this.server;
     const unique = `${runId.slice(0, UNIQUE_DIGITS)}${(++this.count).toString(16)}`;

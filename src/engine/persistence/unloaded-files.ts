@@ -51,7 +51,6 @@ export class UnloadedFiles {
     );
   }
 
-  /** Records that the server runs without the AOF that is on its disk. */
   markAofUnused(): void {
     if (!this.isGuarded || !this.hasAof) return;
     const { platform, log } = this.server;
@@ -102,10 +101,7 @@ export class UnloadedFiles {
     );
   }
 
-  /**
-   * The AOF's files in a safe order of removal, so that no start finds the watermark without the manifest, or the manifest without its
-   * files.
-   */
+  /** The AOF's files in a safe order of removal: no start finds a watermark without a manifest, or a manifest without files. */
   private get aofFiles(): string[] {
     const { directory, server } = this;
     const { disk } = server.platform;

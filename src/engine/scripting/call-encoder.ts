@@ -24,13 +24,10 @@ const DOLLAR = 36;
 const LINE_END_BYTES = 2;
 /** The header and the line end of the longest string. */
 const FRAME_BYTES = '$536870912\r\n\r\n'.length;
-/**
- * These limit the memory of the cached calls. The size is not a power of two, because the calls' starts would then compete for the same
- * cache lines.
- */
+/** These limit the memory of the cached calls. A size that is a power of two would make the calls compete for cache lines. */
 const REMEMBERED_CALL_BYTES = 1088;
 const MAX_REMEMBERED_CALLS = 512;
-/** Calls share buffers, because the objects of each buffer are further cache misses. */
+/** Calls share buffers, because the objects of each separate buffer would cause further cache misses. */
 const CALLS_PER_PAGE = 32;
 /** One argument for each bit of a positive V8 small integer. */
 const MAX_COMPARED_ARGS = 30;
@@ -148,7 +145,6 @@ export class CallEncoder {
     return call;
   }
 
-  /** Releases a large buffer. */
   clear(): void {
     if (this.large === null) return;
     // The request is cleared, because the client still refers to it.

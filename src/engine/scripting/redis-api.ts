@@ -12,7 +12,6 @@ import { addFunctions } from './lua/library/arguments.js';
 import { argumentBytes } from './result-writer.js';
 import type { ScriptRun } from './script-run.js';
 
-/** The functions of the server that `redis.*` needs. */
 export interface ScriptHost {
   /** The running script, or null while a library of functions is loaded. */
   readonly running: ScriptRun | null;

@@ -44,7 +44,6 @@ export class ReplyCollector extends OutputBuffer {
     super(pool);
   }
 
-  /** Returns the reply and empties the collector. */
   takeValue(): LuaValue {
     const { value } = this;
     this.value = undefined;
@@ -167,7 +166,7 @@ export class ReplyCollector extends OutputBuffer {
     this.arrayHeader(count);
   }
 
-  /** Collects the attributes and drops them: scripts do not see them. */
+  /** Scripts do not see attributes, so they are collected and dropped. */
   override attributeHeader(pairCount: number): void {
     const table = new LuaTable(this.heap);
     this.open('attribute', table, table, pairCount * 2);
@@ -226,7 +225,7 @@ export class ReplyCollector extends OutputBuffer {
     if (kind !== 'attribute') this.put(container.result);
   }
 
-  /** Adds an element to an array. A nil element takes an index, too. */
+  /** A nil element takes an index too. */
   private appendTo(table: LuaTable, container: Container, element: LuaValue): void {
     const index = typeof container.key === 'number' ? container.key + 1 : 1;
     container.key = index;

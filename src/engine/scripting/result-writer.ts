@@ -109,6 +109,6 @@ export function argumentBytes(value: LuaValue): string | undefined {
   if (typeof value !== 'number') return undefined;
   if (Number.isSafeInteger(value)) return String(value);
   if (Number.isInteger(value) && Math.abs(value) < 2 ** 63) return BigInt(value).toString();
-  // C's form has the sign of a NaN.
+  // Redis formats with C's printf, which shows the sign of a NaN.
   return Number.isNaN(value) ? formatGeneral(value, 17) : formatDouble(value);
 }

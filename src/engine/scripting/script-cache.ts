@@ -31,7 +31,7 @@ const MAX_EVICTABLE_BYTES = 64 * 1024 * 1024;
 const MIN_EVICTABLE_BYTES = 8 * 1024 * 1024;
 const MAXMEMORY_SHARE = 1 / 4;
 const PROCESS_SHARE = 1 / 16;
-/** Redis and Valkey keep this many scripts of EVAL, whatever their size. Here they must fit those shares. */
+/** Redis and Valkey keep this many scripts of EVAL, whatever their size. Here they must also fit the shares above. */
 const MIN_KEPT_SCRIPTS = 500;
 /** This much is kept even under memory pressure, which covers the scripts of typical applications. */
 const PRESSURE_BYTES = 1024 * 1024;
@@ -59,7 +59,6 @@ export class ScriptCache implements ReleasableMemory {
     return this.createdEngine?.usedBytes ?? 0;
   }
 
-  /** The engine that runs the scripts. The first use creates it. */
   get engine(): ScriptEngine {
     if (this.createdEngine !== null) return this.createdEngine;
     const engine = this.scripting.createEngine();
@@ -113,7 +112,7 @@ export class ScriptCache implements ReleasableMemory {
     if (!fits(1)) this.evictUntil(() => fits(1 - EVICTED_SHARE));
   }
 
-  /** Evicts the oldest scripts. One that was used moves to the end instead. */
+  /** Evicts the oldest scripts. A script that was used since the last pass moves to the end instead. */
   private evictUntil(isEnough: () => boolean): void {
     const { evictable } = this;
     for (const script of evictable.values()) {

@@ -47,7 +47,6 @@ export class ScriptClient implements Undoer {
     this.client.isScript = true;
   }
 
-  /** The database that the script has selected. */
   get databaseIndex(): number {
     return this.client.database.index;
   }
@@ -56,7 +55,6 @@ export class ScriptClient implements Undoer {
     this.collector.protocol = version;
   }
 
-  /** Prepares the client for a script that begins. */
   begin(run: ScriptRun): void {
     const { client } = this;
     const caller = run.client;
@@ -78,7 +76,6 @@ export class ScriptClient implements Undoer {
     this.collector.protocol = 2;
   }
 
-  /** Clears the state of the script that has ended. */
   end(): void {
     this.guard?.release();
     this.run = this.guard = null;
@@ -173,7 +170,7 @@ export class ScriptClient implements Undoer {
     throw new LuaError(value, guard.isPostponed ? null : machine.position(), true);
   }
 
-  /** A script can name one long string thousands of times. The value and the propagation copy the request. */
+  /** A script can pass one long string thousands of times, and both the stored value and the propagation copy the request. */
   private hasRoomFor(bytes: number): boolean {
     return (
       bytes <= SHORT_REQUEST_BYTES ||

@@ -67,7 +67,6 @@ export class ScriptEngine {
     visit(this.machine.stringMetatable ?? undefined);
   }
 
-  /** @throws LuaSyntaxError */
   compile(source: string, chunkName: string): Closure {
     const { heap } = this.machine;
     heap.beginScript();
@@ -79,7 +78,7 @@ export class ScriptEngine {
     this.machine.globals.set(name, value);
   }
 
-  /** A table of these values. It keeps the array. */
+  /** The table keeps the array without copying it. */
   list(items: LuaValue[]): LuaTable {
     return new LuaTable(this.machine.heap, items);
   }

@@ -40,7 +40,6 @@ export interface ScriptRunOptions {
   readonly flags: ScriptFlags;
   /** The script may not write: because of its flags, or because EVAL_RO, EVALSHA_RO or FCALL_RO called it. */
   readonly isReadOnly: boolean;
-  /** Whether the server was above `maxmemory` when the script began. */
   readonly isOutOfMemory: boolean;
   readonly forwarded: readonly ForwardedArgument[];
   /** Called when the script has ended, with a result or an error. */
@@ -73,7 +72,6 @@ export class ScriptRun implements ScriptSlots {
     return this.options.flags.allowsCrossSlotKeys;
   }
 
-  /** The time since the script began. */
   get elapsedMs(): number {
     return this.client.server.platform.clock.monotonicMs() - this.startedMonotonicMs;
   }

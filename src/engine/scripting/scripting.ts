@@ -40,7 +40,6 @@ const UNKILLABLE =
 const UNKILLABLE_STREAM =
   'UNKILLABLE The busy script was sent by a master instance in the context of replication and cannot be killed.';
 
-/** One call of a script or function. */
 export interface Invocation {
   readonly client: Client;
   readonly engine: ScriptEngine;
@@ -58,7 +57,6 @@ export interface Invocation {
 const ANY_WRITE = requestOf(['set', '', '']);
 
 export class Scripting implements ScriptHost {
-  /** The script that is running or suspended. */
   running: ScriptRun | null = null;
   readonly cache: ScriptCache;
   readonly functions: FunctionStore;
@@ -88,7 +86,7 @@ export class Scripting implements ScriptHost {
     server.cronTasks.push(() => this.dropLastValues());
   }
 
-  /** Drops the arguments and the result of the last script, which may be large and would otherwise stay until the next one. */
+  /** The arguments and the result of the last script may be large, and would otherwise stay until the next script. */
   private dropLastValues(): void {
     if (!this.hasRunSinceCron || this.running !== null) return;
     this.hasRunSinceCron = false;

@@ -48,7 +48,6 @@ export interface ScriptOrigin {
   readonly source: string;
 }
 
-/** Runs the commands that undo writes. */
 export interface Undoer {
   /** Returns false if the command has failed. */
   repair(args: readonly string[]): boolean;
@@ -98,7 +97,6 @@ export class ShardGuard {
     if (this.isSlotOpen || isSuspect(origin)) this.originals = new BytesMap();
   }
 
-  /** Frees the copies. */
   release(): void {
     if (this.originals === null) return;
     for (let copy; (copy = this.copies.pop()) !== undefined;) copy.free();

@@ -6,7 +6,7 @@ import type { Entry } from '../../data/keyspace/entry.js';
  * the cluster.
  */
 export interface ClusterMessaging {
-  /** Sends a message to the other nodes, or with `sharded` to those of this shard only. */
+  /** With `sharded`, only the nodes of this shard get the message. */
   publish(channel: string, message: Payload, sharded: boolean): void;
   /**
    * The text of a `RANK_NOTICE`. It orders this node's messages for a key or a shard channel among those of other shards.

@@ -5,10 +5,7 @@
  */
 import type { Clock } from '../../base/platform/platform.js';
 
-/**
- * Smaller steps and offsets of the machine's clock are simply followed. They include the error of reading two clocks, or a clock over the
- * network.
- */
+/** Smaller steps and offsets of the machine's clock are followed, because they are within the error of measuring them. */
 export const CLOCK_TOLERANCE_MS = 250;
 
 export class DatasetClock {

@@ -21,7 +21,7 @@ export class FsyncStall {
   /** Called when a stall begins or ends. */
   readonly listeners: (() => void)[] = [];
   isStalled = false;
-  /** Whether an fsync hangs. That blocks nothing while no reply waits for it, but this server could not save a vote. */
+  /** Whether an fsync hangs. Even if no reply waits for it, this server could not save a vote. */
   isOverdue = false;
   private runningSinceMs: number | null = null;
   private waitedMs = 0;
@@ -35,7 +35,7 @@ export class FsyncStall {
 
   constructor(private readonly log: Logger) {}
 
-  /** The time that each of the last fsyncs has taken at least. */
+  /** The minimum duration of the last fsyncs. */
   usualFsyncMs(nowMs: number): number {
     const [first, second, third] = this.durationsMs;
     return nowMs - this.seenRunningAtMs > REMEMBERED_MS ? 0 : Math.min(first, second, third);
@@ -60,7 +60,6 @@ export class FsyncStall {
     for (const listener of this.listeners) listener();
   }
 
-  /** Called when an fsync has completed. */
   recordProgress(): void {
     this.durationsMs.shift();
     this.durationsMs.push(this.runningMs);

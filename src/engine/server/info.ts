@@ -23,18 +23,16 @@ export class InfoWriter {
 export interface InfoSection {
   /** Lower case, as an argument of INFO. */
   readonly name: string;
-  /** The text of the header line. */
   readonly title: string;
   /** Shown by INFO without arguments. */
   readonly isDefault: boolean;
   /** Shown by `everything` and `all`. Some sections are shown only by name. */
   readonly inAll: boolean;
-  /** Whether there is anything to show. Always, if absent. */
+  /** If this function is absent, the section is always shown. */
   readonly isPresent?: () => boolean;
   readonly write: (info: InfoWriter) => void;
 }
 
-/** The order of the sections in Redis, for {@link Info.add}. */
 export const INFO_ORDER = {
   server: 10,
   tls: 15,
@@ -63,7 +61,7 @@ export class Info {
   private sections: { readonly order: number; readonly section: InfoSection }[] = [];
   private shared = { turn: -1, names: '', text: '' };
 
-  /** Adds a section at the position `order`. A section of the same name is replaced. */
+  /** A section of the same name is replaced. */
   add(order: number, section: InfoSection): void {
     this.sections = this.sections.filter((other) => other.section.name !== section.name);
     this.sections.push({ order, section });

@@ -4,7 +4,6 @@
  */
 import type { Progress } from './progress.js';
 
-/** Progress of loading the dataset. */
 export interface LoadingProgress {
   readonly startedAtMs: number;
   readonly totalBytes: number;
@@ -18,14 +17,12 @@ export class PersistenceStatus {
   loading: LoadingProgress | null = null;
   /** Whether a replica has discarded its keys and has not loaded new ones. Its files must then not be replaced. */
   isDatasetLost = false;
-  /** Number of keys that the running save has written, and their total. */
   saveKeysProcessed = 0;
   saveKeysTotal = 0;
   /** Memory of the old values that the running save, and the last one, kept because the keys changed. */
   saveCopiedBytes = 0;
   lastSaveCopiedBytes = 0;
 
-  /** The keyspace's count of changes at the last save. */
   dirtyAtLastSave = 0;
   backgroundSaveInProgress = false;
   lastSaveAtMs = 0;

@@ -25,7 +25,7 @@ export class Progress {
     this.older = this.newer = { atMs: clock.monotonicMs(), share: 0 };
   }
 
-  /** The estimated remaining seconds; -1 while that is unknown. */
+  /** -1 while the remaining time is unknown. */
   get secondsLeft(): number {
     const { share, older } = this;
     if (share <= older.share) return -1;
@@ -33,7 +33,7 @@ export class Progress {
     return Math.ceil((seconds * (1 - share)) / (share - older.share));
   }
 
-  /** @param total 0 while that is unknown */
+  /** @param total 0 while it is unknown */
   update(done: number, total: number): void {
     if (total === 0) return;
     this.share = Math.min(1, done / total);

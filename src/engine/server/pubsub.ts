@@ -11,10 +11,9 @@ import { takeRankNotice, type RetainedMessages } from './retained-messages.js';
 
 type SubscriberMap = BytesMap<Set<Client>>;
 
-/** The three kinds of subscription. */
 export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
 
-/** Where a message comes from. That decides which clients of proxies get it. */
+/** The origin of a message decides which clients of proxies get it. */
 export const enum Origin {
   /** The message is among this server's retained messages. */
   Retained,
@@ -50,7 +49,6 @@ export class PubSub {
   /** Components of this server that read the messages of a channel. */
   private readonly observers = new Map<string, (message: string) => void>();
 
-  /** Subscribes a client and writes the confirmation. */
   subscribe(client: Client, kind: SubscriptionKind, name: string): void {
     if (client.listener !== null) this.retained?.beforeChange(client);
     const subscriptions = (client.subscriptions ??= new Subscriptions());
@@ -99,7 +97,6 @@ export class PubSub {
     this.confirm(client, CONFIRMATION_NAMES[kind].unsubscribe, null, remaining);
   }
 
-  /** Removes a client that closes. */
   release(client: Client): void {
     if (client.subscriptions === null) return;
     for (const name of [...client.subscriptions.channels]) this.unsubscribe(client, 'channel', name, true);
@@ -111,10 +108,7 @@ export class PubSub {
     }
   }
 
-  /**
-   * Delivers a message to the subscribers of the channel and of matching patterns. Returns the number of
-   * deliveries.
-   */
+  /** Returns the number of deliveries, to subscribers of the channel and of matching patterns. */
   publish(channel: string, message: Payload, origin = Origin.Unretained): number {
     if (this.observers.size > 0) this.observers.get(channel)?.(payloadText(message));
     let receivers = 0;
@@ -143,7 +137,6 @@ export class PubSub {
     return this.channels.size > 0 || this.patterns.size > 0;
   }
 
-  /** The number of clients that a message on a channel reaches. */
   countReceivers(channel: string, isSharded: boolean): number {
     if (isSharded) return this.shardChannels.get(channel)?.size ?? 0;
     let receivers = this.countSubscribers(channel);
@@ -169,7 +162,6 @@ export class PubSub {
     return this.channels.get(channel)?.size ?? 0;
   }
 
-  /** Calls a component of this server for each message to a channel. */
   observe(channel: string, observer: (message: string) => void): void {
     this.observers.set(channel, observer);
   }

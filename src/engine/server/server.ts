@@ -91,7 +91,6 @@ export interface ServerDependencies {
   readonly platform: Platform;
   readonly config: ServerConfig;
   readonly log: Logger;
-  /** The server's mode, as INFO and HELLO show it. */
   readonly mode: 'standalone' | 'sentinel' | 'cluster';
 }
 
@@ -159,9 +158,8 @@ export class Server {
   readonly monitors = new Set<Client>();
   readonly tls: ServerTls;
 
-  /** Set in cluster mode; null without it. */
+  /** Null outside cluster mode. */
   cluster: ClusterMessaging | null = null;
-  /** Set under `vedette serve`; null otherwise. */
   administration: Administration | null = null;
   /** Set by replication, shown by HELLO. */
   role: 'master' | 'replica' = 'master';
@@ -225,7 +223,6 @@ export class Server {
   /** DEBUG subcommands that other components register (RELOAD, LOADAOF and others), by lower-case name. */
   readonly debugSubcommands = new Map<string, CommandHandler>();
 
-  /** Tasks that run before replies are written. */
   readonly beforeReplies = new BeforeReplies();
   readonly cronTimer: CronTimer;
   /** Periodic tasks. They run ten times a second, unless the server is idle. */
@@ -387,7 +384,7 @@ export class Server {
     if (this.deferredWork !== null) this.deferredWork();
   }
 
-  /** Schedules writing of a client's output for the end of this turn. The client calls it. */
+  /** The output is written at the end of this turn. */
   scheduleFlush(client: Client): void {
     this.flushList.push(client);
     this.scheduleTurnEnd();
@@ -411,7 +408,6 @@ export class Server {
     this.clients.checkOutputLimit(client);
   }
 
-  /** Checks large unwritten output against the client's limit. */
   checkLargeOutput(client: Client): void {
     if (client.reply.pendingBytes > LARGE_OUTPUT_BYTES) this.clients.checkOutputLimit(client);
   }
@@ -434,7 +430,6 @@ export class Server {
     this.platform.processes.exit(this.administration === null ? 1 : DISK_ERROR_STATUS);
   }
 
-  /** Discards MULTI and WATCH state. */
   discardTransaction(client: Client): void {
     client.transaction?.release();
     client.transaction = null;
@@ -445,7 +440,6 @@ export class Server {
     return this.watching.isDirty(client);
   }
 
-  /** Sends a command to the clients in MONITOR mode. */
   monitorFeed(client: Client, args: readonly string[]): void {
     const micros = wallMicroseconds(this.platform.clock);
     const seconds = Math.floor(micros / 1e6);
@@ -458,7 +452,6 @@ export class Server {
     }
   }
 
-  /** Records a slow command for SLOWLOG and LATENCY. */
   recordSlow(client: Client, command: Command, request: Request, elapsedMs: number): void {
     const { values } = this.config;
     this.latencyMonitor.record(command.isFast ? 'fast-command' : 'command', elapsedMs, this.nowMs);
@@ -535,17 +528,14 @@ export class Server {
   }
 
   /**
-   * A suspended command has made some of its changes only, so the dataset must not be saved. A dataset that is
-   * being loaded is never saved either, and needs no such check.
+   * A suspended command has made only some of its changes, so the dataset must not be saved. A dataset that is being loaded is never saved
+   * either, and needs no such check.
    */
   private get isCommandIncomplete(): boolean {
     return this.suspension.isActive && this.persistenceStatus.loading === null;
   }
 
-  /**
-   * The dataset is being loaded into the live keyspace. Keys in it may have expired, but the commands still to be
-   * loaded need them.
-   */
+  /** Whether the dataset is being loaded into the live keyspace. Its expired keys must stay for the commands still to be loaded. */
   private get isLoadingInPlace(): boolean {
     const { loading } = this.persistenceStatus;
     return loading !== null && !loading.isAsync;

@@ -30,7 +30,7 @@ export function shutdownOptionsOf(args: readonly ShutdownOption[]): ShutdownOpti
   return { save, now: has('now'), force: has('force'), safe: has('safe'), failover: has('failover') };
 }
 
-/** A component of the server that takes part in its shutdown. Each component writes its own log lines. */
+/** Each participant writes its own log lines. */
 export interface ShutdownParticipant {
   /** Whether the server can exit without loss of data. Called at the start, and again by {@link Shutdown.recheck}. */
   isReady?(options: ShutdownOptions): boolean;
@@ -46,7 +46,6 @@ export interface ShutdownParticipant {
   finish?(options: ShutdownOptions, done: (succeeded: boolean) => void): void;
 }
 
-/** The parts of the server that its shutdown uses. */
 export interface ShutdownContext {
   readonly log: Logger;
   readonly timers: Pick<Timers, 'after'>;

@@ -24,12 +24,11 @@ export function listedAddresses({
   return witness === null ? peers : [...peers, witness];
 }
 
-/** Whether both the address that the master sees and the local address are the same. */
 export function isSameLocation(a: GroupMember, b: GroupMember): boolean {
   return countSameAddresses(a, b) === 2;
 }
 
-/** How many of the two addresses are the same: the one that the master sees, and the local one. */
+/** Compares both addresses of a member: the one that the master sees, and the local one. */
 export function countSameAddresses(a: GroupMember, b: GroupMember): number {
   return Number(isSameAddress(a, b)) + Number(isSameAddress(a.local ?? a, b.local ?? b));
 }
@@ -39,7 +38,6 @@ export function bestAddress(record: GroupRecord, member: GroupMember): MemberAdd
   return bestAddressAmong(allMembers(record), member);
 }
 
-/** Whether a candidate would poll both members at the same address. */
 export function shareBestAddress(members: readonly GroupMember[], a: GroupMember, b: GroupMember): boolean {
   return isSameAddress(bestAddressAmong(members, a), bestAddressAmong(members, b));
 }
@@ -101,7 +99,7 @@ export function hasReplacedMember(
   return isName && peerHost === localAddress.host && localAddress.port === old.local.port;
 }
 
-/** Whether each member has a distinct address, so that a candidate can poll all of them. */
+/** A candidate can poll all members only if their addresses are distinct. */
 export function haveDistinctAddresses(record: GroupRecord): boolean {
   const addresses = record.members.map((member) => formatAddress(bestAddress(record, member)));
   return new Set(addresses).size === addresses.length;

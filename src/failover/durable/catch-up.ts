@@ -23,7 +23,6 @@ export class CatchUp {
 
   constructor(private readonly member: VoterState) {}
 
-  /** This server has lost an election because the server `ahead` has a longer history. */
   onElectionLost(step: Step, ahead: PollResponse): void {
     const { nowMs, facts, policy, actions } = step;
     const { address, status } = ahead;

@@ -17,7 +17,7 @@ export class DiskLatency {
     return usualMs > RESPONSE_TIMEOUT_MS ? Math.ceil(usualMs) : undefined;
   }
 
-  /** Records the duration of a write. The shorter of the last two is used, because a single long write may be an outlier. */
+  /** The shorter of the last two durations is used, because a single long write may be an outlier. */
   recordWrite(durationMs: number): void {
     this.#usualMs = Math.min(durationMs, this.#lastMs);
     this.#lastMs = durationMs;

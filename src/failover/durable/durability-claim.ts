@@ -136,7 +136,7 @@ export function serializeClaim(claim: DurabilityClaim | null): object | undefine
     : (claim ?? undefined);
 }
 
-/** Undefined for a value that is no claim. The copy is then recovering. */
+/** Undefined for an invalid claim, so that the server starts as recovering. */
 export const claimShape = lenient<DurabilityClaim>(
   v.union([
     v.object({ kind: v.literal('stopped'), history: historyShape }),

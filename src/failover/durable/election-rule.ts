@@ -72,13 +72,12 @@ export type ElectionDecision =
     }
   | { readonly kind: 'refuse'; readonly why: ElectionRefusal };
 
-/** The facts that a candidate passes to {@link decideElection} together with the responses. */
 export interface PollContext {
   /** No more answers will come. */
   readonly isComplete: boolean;
   /** The members at whose addresses a new server has responded. */
   readonly wiped: readonly MemberId[];
-  /** The servers with more data have had their time, and have not won. */
+  /** The servers with more data have had their time to win, and have not won. */
   readonly haveRivalsFailed: boolean;
 }
 
@@ -135,7 +134,6 @@ export function decideElection(
   return refuse({ kind: 'missing-copies', missing: distinct.map((each) => bestAddress(record, each)) });
 }
 
-/** How the server would win the election; null if it cannot win. */
 function winnerKindOf(self: VoterStatus, ballot: Ballot): WinnerKind | null {
   const { record, responses } = ballot;
   const memberships = membershipsOf(record);
@@ -312,7 +310,7 @@ export function lacksWorkingDisks(record: GroupRecord, responses: readonly Voter
   return membershipsOf(record).some((each) => hasPromises(each, responses) && !hasPromises(each, working));
 }
 
-/** The distinct voters behind the responses. A voter that was reached at two addresses counts once. */
+/** A voter that was reached at two addresses counts once. */
 function votersOf(membership: Membership, responses: readonly VoterStatus[]): ReadonlySet<MemberId> {
   return new Set(responses.flatMap((status) => voterOf(status, membership) ?? []));
 }

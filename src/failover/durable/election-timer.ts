@@ -33,12 +33,12 @@ export class ElectionTimer {
     this.#deferredSinceMs = Infinity;
   }
 
-  /** A poll has shown that this server would not win. The refusal `behind` starts or continues the wait for a rival; any other ends it. */
+  /** The refusal `behind` starts or continues the wait for a rival; any other refusal ends it. */
   onRefusal(nowMs: number, { kind }: ElectionRefusal): void {
     this.#deferredSinceMs = kind === 'behind' ? Math.min(this.#deferredSinceMs, nowMs) : Infinity;
   }
 
-  /** This master has stepped down. Its rivals get their full time to win, however long it waited for them before it led. */
+  /** The rivals get their full time to win, however long this server waited for them before it led. */
   onStepDown(): void {
     this.#deferredSinceMs = Infinity;
   }

@@ -12,7 +12,7 @@ import { votesNeeded, hasFormed, isFormed } from './quorum.js';
 import { compareTerms } from './term.js';
 import type { Step } from './machine-types.js';
 
-/** Why a member of a durable group does not follow a master. A replica that follows gives up its local data. */
+/** A replica that follows a master gives up its local data, so a member refuses a master for these reasons. */
 export type FollowingRefusal =
   /** The master does not know durable groups, or the mode is off there. */
   | 'no-durable-group'

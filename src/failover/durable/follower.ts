@@ -32,7 +32,7 @@ export class Follower {
   master: VoterStatus | null = null;
   /** The id of the last accepted master, as long as this replica follows the same address. */
   masterId: MemberId | undefined = undefined;
-  /** Why this replica has refused its master in the last handshake; null if it has not. */
+  /** Why this replica refused its master in the last handshake. */
   refusal: FollowingRefusal | null = null;
   /** Since when the master has not led this replica's group; null while it does. */
   masterUnableSinceMs: number | null = null;
@@ -50,7 +50,6 @@ export class Follower {
     return this.#isSentToWorkingGroup;
   }
 
-  /** This server follows another address, or none. */
   onMasterChanged(): void {
     this.masterId = undefined;
     this.#isSentToWorkingGroup = false;

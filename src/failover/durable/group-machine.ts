@@ -143,7 +143,6 @@ export class GroupMachine implements MachineView {
     return this.refusal === null ? '' : describeElectionRefusal(this.refusal);
   }
 
-  /** Null unless this server leads its group. */
   get leader(): Leader | null {
     return this.#role.kind === 'leader' ? this.#role.leader : null;
   }
@@ -162,7 +161,7 @@ export class GroupMachine implements MachineView {
     return this.#role.kind === 'elected';
   }
 
-  /** When the machine needs the event `look` at the latest. */
+  /** The latest time at which the driver must send the event `look`. */
   get wakeAtMs(): number {
     const roleMs =
       this.#candidacy?.wakeAtMs ?? Math.min(this.#campaignAtMs, this.leader?.wakeAtMs ?? this.timer.pollAtMs);

@@ -62,7 +62,7 @@ export interface GroupRecord extends Membership {
   readonly master: MemberId;
   /** The members before a change that is not complete yet; null at other times. */
   readonly former: Membership | null;
-  /** 1 in a record from an earlier release in which all copies count. It ends when all voters are present. */
+  /** 1 marks a record of an earlier release, in which every replica's acknowledgements count. It becomes 2 when all voters are present. */
   readonly rules: 1 | 2;
   /** Present if the voters are declared by name, as under `vedette serve` (voter rules 3). */
   readonly list?: VoterList;
@@ -129,7 +129,7 @@ export function formatRecord(record: GroupRecord): string {
   });
 }
 
-/** All of rules 3 is in one field. The record's own `rules` is never 3. */
+/** Everything that declared voters (rules 3) add is stored in one field. The record's own `rules` is never 3. */
 function serializeVoterList(record: GroupRecord): object | undefined {
   const voters = Object.fromEntries(allMembers(record).map(({ id, name }) => [id, name]));
   return record.list && { rules: 3, ...record.list, voters };
@@ -172,7 +172,6 @@ export const recordShape: v.GenericSchema<unknown, GroupRecord> = v.pipe(
   ),
 );
 
-/** Null for any text that {@link formatRecord} does not write. */
 export function parseRecord(text: string): GroupRecord | null {
   return decodeJson(text, recordShape);
 }
@@ -181,7 +180,6 @@ export function formatAddress({ host, port }: MemberAddress): string {
   return `${host}:${port}`;
 }
 
-/** Null for a value that {@link formatAddress} does not write. */
 export function parseAddress(text: unknown): MemberAddress | null {
   if (typeof text !== 'string') return null;
   const colon = text.lastIndexOf(':');

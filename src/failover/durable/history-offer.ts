@@ -47,7 +47,6 @@ const RANGE = /\b([0-9a-zA-Z]{40}):(\d{1,16}):(\d{1,16})\b/g;
 export class HistoryOffer {
   constructor(readonly fields: OfferFields) {}
 
-  /** Null for any other reply, such as an error. */
   static parse(text: string): HistoryOffer | null {
     const [, stored, kept, settling, away, rangesText] = HEAD.exec(text) ?? [];
     const group = groupOfStoredTerm(stored);

@@ -247,7 +247,7 @@ export class Leader {
   }
 
   /**
-   * Whether the voters know that only this server is in sync. They elect no master without it then, so it can replace them without their
+   * Whether the voters know that only this server is in sync. If so, they elect no master without it, so it can replace them without their
    * consent.
    */
   get #isOnlyInSyncServer(): boolean {

@@ -76,7 +76,6 @@ export interface LogFacts {
   readonly syncedPosition: number;
 }
 
-/** The state of the server at the time of an event. */
 export interface ServerFacts {
   /** `min-replicas-to-acknowledge`; 0: durable mode is off. */
   readonly acknowledgements: number;
@@ -96,7 +95,6 @@ export interface ServerFacts {
   readonly term: string | undefined;
   /** This master has acknowledged nothing beyond this offset. */
   readonly acknowledgedOffset: number;
-  /** The dataset has no keys. */
   readonly isEmpty: boolean;
   /** The address at which replicas reach this server. The host is empty while none is connected. */
   readonly address: MemberAddress;
@@ -148,7 +146,7 @@ export interface LoadedDataset {
   readonly isAhead: boolean;
 }
 
-/** What the process has found on its disk. */
+/** What the process found on its disk at startup. */
 export interface StartupState {
   readonly saved: PersistentState | null;
   readonly dataset: LoadedDataset | null;
@@ -190,7 +188,6 @@ export type GroupEvent =
   | { readonly kind: 'appended'; readonly offset: number }
   /** REPLCONF GROUP in the master's stream. */
   | { readonly kind: 'record-received'; readonly record: GroupRecord }
-  /** This replica begins a handshake with its master. */
   | { readonly kind: 'handshake-begun' }
   /** The master's reply in the handshake; null if it is not in durable mode. */
   | { readonly kind: 'master-introduced'; readonly master: VoterStatus | null }

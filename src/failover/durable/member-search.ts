@@ -51,7 +51,7 @@ export class MemberSearch {
     return this.#allAddresses(step).some((address) => !hasAddress(polled, address));
   }
 
-  /** Looks for addresses that the record does not have. Returns true if there are any. */
+  /** Returns true if the responses name addresses that the record does not have. */
   collectHints(step: Step, responses: readonly VoterStatus[]): boolean {
     if (this.#hintRoundsLeft-- <= 0) return false;
     const polled = this.#allAddresses(step);
@@ -103,7 +103,6 @@ export class MemberSearch {
     return this.#others.filter((each) => isWiped(this.record, each, preVote)).map(({ id }) => id);
   }
 
-  /** The addresses at which members have answered. */
   confirmedAddresses({ responses }: Poll): readonly MemberAddress[] {
     return responses
       .filter(({ status }) => this.#others.some(({ id }) => hasOrHadId(status, id)))

@@ -27,7 +27,6 @@ export interface MembershipFacts {
   readonly replicas: readonly GroupMember[];
   /** The configured witness, if it responds. Any other witness is removed when the group can do without it. */
   readonly witness: GroupMember | null;
-  /** How long each absent member has been absent. */
   readonly absentMs: ReadonlyMap<MemberId, number>;
   /** The absent members that are about to connect: they have just elected this master, or have just lost their links. */
   readonly expected: readonly MemberId[];

@@ -30,7 +30,6 @@ export function writtenOlderState({ termStarts, ...offsets }: OlderState): objec
 
 const offsetShape = v.pipe(v.number(), v.safeInteger());
 
-/** The fields of an {@link OlderState} in a group file. */
 export const olderStateEntries = {
   recordOffset: offsetShape,
   loggedFromOffset: v.fallback(v.nullable(offsetShape), null),
@@ -42,7 +41,7 @@ export function hasLoggedAll({ loggedFromOffset }: OlderState, dataset: LoadedDa
   return loggedFromOffset !== null && dataset?.ending === 'mark' && dataset.offset > 0;
 }
 
-/** The place of a dataset without a stored term. */
+/** The history position of a dataset without a stored term. */
 export function placeWithoutTerm(
   state: OlderState,
   record: GroupRecord | null,

@@ -36,7 +36,7 @@ export function formatState(state: PersistentState, origin?: string): string {
   return `${JSON.stringify(fields, null, 2)}\n`;
 }
 
-/** Removes the durability claim from the text of a group file, so that its server starts as recovering. */
+/** A server whose group file has no durability claim starts as recovering. */
 export function withoutClaim(text: string): string {
   const fields = decodeJson(text, v.looseObject({}));
   return fields === null ? text : `${JSON.stringify({ ...fields, claim: undefined }, null, 2)}\n`;
@@ -59,7 +59,6 @@ const stateShape = v.object({
   ...olderStateEntries,
 });
 
-/** Null for text that no release writes. */
 export function parseState(text: string): PersistentState | null {
   const fields = decodeJson(text, stateShape);
   if (fields === null) return null;

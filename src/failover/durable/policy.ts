@@ -89,7 +89,6 @@ export interface Policy {
   onLeaderDeposed?(step: Step): void;
 }
 
-/** The state of a pre-vote. */
 export interface PreVoteTally {
   readonly poll: Poll;
   readonly search: MemberSearch;

@@ -81,7 +81,6 @@ export class Poll {
     return repetition.addresses;
   }
 
-  /** No more answers will come. */
   get isComplete(): boolean {
     return this.#awaited.size === 0;
   }

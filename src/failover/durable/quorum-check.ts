@@ -27,7 +27,6 @@ export class QuorumCheck {
   #shortSinceMs: number | null = null;
   #nextPollMs = Infinity;
   #poll: Poll | null = null;
-  /** The last poll that has ended. */
   #lastPoll: Poll | null = null;
   /** The last membership record that was sent to the servers that must learn it immediately. */
   #announced: GroupRecord | null = null;
@@ -46,7 +45,7 @@ export class QuorumCheck {
     return this.#poll === null ? this.#nextPollMs : Infinity;
   }
 
-  /** Polls again immediately, because a new replica may have replaced a missing member or the witness. */
+  /** Called because a new replica may have replaced a missing member or the witness. */
   pollNow(): void {
     if (this.lacksReplicas || this.witnesses.addresses.length > 0) this.#nextPollMs = -Infinity;
   }
@@ -117,7 +116,7 @@ export class QuorumCheck {
     });
   }
 
-  /** Ends a completed poll. The connection to a witness stays open. */
+  /** The connection to a witness stays open after the poll. */
   #finishPoll(step: Step): void {
     if (this.#poll?.isComplete !== true) return;
     this.#lastPoll = this.#poll;

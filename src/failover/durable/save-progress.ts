@@ -16,7 +16,6 @@ export class SaveProgress {
   /** The last write of the group file, if it has failed. */
   #failure: { readonly revision: number; readonly retryAtMs: number } | null = null;
 
-  /** The revision of the present state. */
   get revision(): number {
     return this.#revision;
   }
@@ -58,7 +57,7 @@ export class SaveProgress {
     return this.#isStalled;
   }
 
-  /** Registers a change of the persistent state, and returns its revision. */
+  /** Returns the revision of the change. */
   recordChange(): number {
     return ++this.#revision;
   }

@@ -15,7 +15,7 @@ export const memberIdsShape = v.fallback(validItems(memberIdShape), []);
 export const termShape = textOf(parseTerm);
 export const historyShape = v.object({ term: termShape, offset: countShape });
 
-/** A string that `parse` accepts, which returns null for any other. */
+/** The schema of a string for which `parse` does not return null. */
 export function textOf<Value>(parse: (text: string) => Value | null): Shape<Value> {
   return v.pipe(
     v.string(),
@@ -32,7 +32,6 @@ export function lenient<Value>(shape: Shape<Value>) {
   return v.fallback(v.optional(shape), undefined);
 }
 
-/** A list without its invalid items. */
 export function validItems<Value>(shape: Shape<Value>): Shape<Value[]> {
   return v.pipe(
     v.array(lenient(shape)),
@@ -40,7 +39,6 @@ export function validItems<Value>(shape: Shape<Value>): Shape<Value[]> {
   );
 }
 
-/** Null for a text that is not JSON of this shape. */
 export function decodeJson<Value>(text: string, shape: Shape<Value>): Value | null {
   try {
     const result = v.safeParse(shape, JSON.parse(text), { abortEarly: true });

@@ -25,12 +25,10 @@ export const NO_MEMBER = '0'.repeat(40) as MemberId;
 /** Earlier than all terms of masters. */
 export const NO_TERM: Term = { number: 0, owner: NO_MEMBER };
 
-/** Null for a value that is no id. */
 export function parseMemberId(text: unknown): MemberId | null {
   return typeof text === 'string' && MEMBER_ID.test(text) ? (text as MemberId) : null;
 }
 
-/** Negative if `a` is earlier than `b`, 0 if they are the same. */
 export function compareTerms(a: Term, b: Term): number {
   if (a.number !== b.number) return a.number - b.number;
   return a.owner < b.owner ? -1 : a.owner > b.owner ? 1 : 0;
@@ -58,7 +56,7 @@ export function formatTerm({ number, owner }: Term): string {
   return `${number}.${owner}`;
 }
 
-/** Null for a value that is no term, and for numbers beyond 2^52, which no group reaches by itself. */
+/** Rejects numbers beyond 2^52, which no group reaches by itself. */
 export function parseTerm(text: unknown): Term | null {
   if (typeof text !== 'string') return null;
   const [numberText, ownerText, ...rest] = text.split('.');

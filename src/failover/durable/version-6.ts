@@ -4,7 +4,7 @@
  */
 import { impliedVersion } from '../protocol-version.js';
 
-/** Version 6 refuses an answer without this. */
+/** A server of version 6 refuses a response without these fields. */
 export const VERSION_6_ANSWER_FIELDS = { rules: 2 };
 
 export function impliedAnswerVersion(fields: Record<string, unknown>): number {

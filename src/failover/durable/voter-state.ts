@@ -31,7 +31,6 @@ export class VoterState {
   readonly saves = new SaveProgress();
   readonly claims = new DurabilityClaims(this.saves);
   id: MemberId;
-  /** The ids that this server has given up, the latest first. */
   formerIds: readonly MemberId[] = [];
   /** The latest term that this server has voted for. It ignores masters of earlier terms. */
   promised: Term = NO_TERM;
@@ -353,14 +352,14 @@ export class VoterState {
     this.#isRecovering = false;
   }
 
-  /** Freezes the reported history position, because this server has become a master and does not lead yet. */
+  /** Called when this server has become a master and does not lead yet. */
   freezeHistory(facts: ServerFacts): void {
     this.#frozenHistory = this.history(facts);
     this.#isRecovering ||= this.#isDiscarded;
     this.#isDiscarded = false;
   }
 
-  /** Unfreezes the reported history position, because this server's stream is the group's again. */
+  /** Called when this server's stream is the group's again. */
   unfreezeHistory(): void {
     this.orphan = null;
     this.addressHints = [];

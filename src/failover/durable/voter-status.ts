@@ -75,7 +75,6 @@ export interface VoterStatus {
   readonly masterSyncedOffset?: number;
   /** The witness has been assigned another role, and votes only until the group can do without it. */
   readonly isLeaving?: boolean;
-  /** The server has no keys. */
   readonly isEmpty?: boolean;
   /** The server has keys but no membership record. The keys were replicated from another server, not loaded from a member's files. */
   readonly hasCopiedData?: boolean;
@@ -115,7 +114,6 @@ export interface ReceivedStatus extends VoterStatus {
 
 export const MAX_ADDRESS_HINTS = 16;
 
-/** Whether the server has this id, or has had it. */
 export function hasOrHadId(status: VoterStatus, id: MemberId): boolean {
   return status.id === id || status.formerIds.includes(id);
 }
@@ -190,7 +188,6 @@ const answerShape = v.object({
   dissolved: lenient(validItems(v.object({ group: memberIdShape, term: termShape }))),
 });
 
-/** Null for any text that {@link formatVoterStatus} does not write. */
 export function parseVoterStatus(text: string): ReceivedStatus | null {
   const fields = decodeJson(text, answerShape);
   if (fields === null) return null;

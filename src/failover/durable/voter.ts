@@ -46,7 +46,7 @@ export class Voter {
 
   constructor(private readonly member: VoterState) {}
 
-  /** Handles a vote or pre-vote request. Returns true if this server makes a new promise. */
+  /** Also handles pre-votes. Returns true if this server makes a new promise. */
   handleVoteRequest({ actions }: Step, request: number, term: Term): boolean {
     const comparison = compareTerms(term, this.member.promised);
     if (comparison > 0) actions.push({ do: 'fence' });

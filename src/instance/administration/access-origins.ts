@@ -24,7 +24,7 @@ export const originsShape = v.object({
   ),
 });
 
-/** The fingerprint of a user's name. Backups store it, so the algorithm must never change. */
+/** Backups store the fingerprint, so the algorithm must never change. */
 export function fingerprintOf(hash: Hashing, userName: string): string {
   return hash.sha256Hex(encodeURI(userName)).slice(0, 16);
 }

@@ -51,8 +51,7 @@ function originsOf({ platform }: Server, values: GroupSettings): AccessOrigins {
       const { kind, name } = parseSubject(subject);
       if (kind !== 'setting' || !isPortable(name)) return [];
       const [value] = values.read(subject);
-      // The fence of a group that is being migrated away is left out, because it must not stop the writes of a group restored from the
-      // backup.
+      // A migration's fence is left out, because it must not stop the writes of a group that is restored from the backup.
       if (name === FENCE[0] && value === FENCE[1]) return [];
       return {
         name,

@@ -136,7 +136,7 @@ export class ChangeBatches {
     for (const finish of this.batch?.callbacks.splice(0) ?? []) finish(problem);
   }
 
-  /** Restarts the timeout after which waiting clients get an error. The results of a batch are kept until the member has fetched them. */
+  /** After the timeout waiting clients get an error. The results of a batch are kept until the member has fetched them. */
   private restartTimeout(): void {
     this.timeout?.cancel();
     this.timeout = this.server.platform.timers.after(CLIENT_WAIT_MS, () => {

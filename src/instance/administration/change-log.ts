@@ -60,7 +60,6 @@ export class ChangeLog {
     return { sequences, minSequence: this.minSequence, ...this.all() };
   }
 
-  /** The tombstones up to this version. */
   tombstonesUntil(version: number): Change[] {
     return [...this.tombstones].flatMap(({ change }) => (change.version <= version ? [change] : []));
   }

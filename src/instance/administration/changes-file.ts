@@ -13,7 +13,7 @@ import { changesFields, positionShape, type LedgerPosition } from './changes.js'
 export const CHANGES_FILE = 'changes.json';
 
 export interface ChangesLine {
-  /** With the last positions of the member's runs. */
+  /** Includes the last position of each of the member's process runs. */
   readonly changes: ChangeSnapshot & { readonly runs?: readonly LedgerPosition[] };
   /**
    * Whether this ledger has had all acknowledged changes at some point. Until then a ledger on a new disk must not be trusted in place of
@@ -42,7 +42,6 @@ export interface ChangesFile<Line> {
   readonly isIntact: boolean;
 }
 
-/** Returns null for a corrupt file. */
 export function parseChangesFile<Line extends ChangesLine>(
   bytes: Buffer,
   shape: Shape<Line>,

@@ -38,10 +38,7 @@ export interface Changes {
   readonly isPartial?: boolean;
 }
 
-/**
- * A position in the history of one member's ledger. It includes the process run, because a new run may reuse sequence numbers that a crash
- * has lost.
- */
+/** A position in one member's ledger. It includes the process run, because a new run may reuse sequence numbers lost in a crash. */
 export interface LedgerPosition {
   readonly run: string;
   readonly sequence: number;

@@ -14,7 +14,7 @@ const CHANGE_MEMBERS_ADVICE = 'The members keep the group as their list says. Ch
 const MOVE_SLOTS_ADVICE = 'To move slots, use `vedette group rebalance`.';
 const MEMBERS_ONLY_ADVICE = 'Only members take part in elections. To add one, change --members.';
 
-/** The commands that are always refused, each with advice on what to do instead. */
+/** The commands that are always refused. */
 const ADVICE_BY_COMMAND: Readonly<Record<string, string>> = {
   [MEMBER_COMMAND]: 'Only the member of this server sends it.',
   'cluster|meet': CHANGE_MEMBERS_ADVICE,
@@ -29,7 +29,6 @@ export function isInternalClient({ isTrusted, user }: Client): boolean {
   return isTrusted || user.name.startsWith(INTERNAL_USER_PREFIX);
 }
 
-/** The error for an administrative command of a client; null if it may run. */
 export function refusalOf(client: Client, command: Command, request: Request): string | null {
   const advice = ADVICE_BY_COMMAND[command.fullName] ?? adviceForArguments(client, command, request);
   return advice === null ? null : refusalWith(command, advice);
@@ -57,7 +56,7 @@ export function groupWideShare(fullName: string, args: () => readonly string[]):
   return names.every(isGroupWide) ? 'all' : 'some';
 }
 
-/** Groups arguments into pairs of name and value. A missing last value is empty. */
+/** A missing last value is empty. */
 export function pairsIn(args: readonly string[]): [name: string, value: string][] {
   return args.flatMap((arg, at): [string, string][] => (at % 2 === 0 ? [[arg, args[at + 1] ?? '']] : []));
 }

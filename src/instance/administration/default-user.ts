@@ -21,15 +21,11 @@ const NEEDED_AT_SENTINEL = [
   ),
 ];
 
-/** Whether a rule, as `User.rules` lists it, is about passwords. */
 export function isPasswordRule(rule: string): boolean {
   return rule === 'nopass' || rule.startsWith('#');
 }
 
-/**
- * Advice on what to do instead, if these rules of ACL SETUSER would harm the group; otherwise null. The command itself refuses invalid
- * rules.
- */
+/** Advice if these rules of ACL SETUSER would harm the group; otherwise null. The command itself refuses invalid rules. */
 export function adviceForDefaultUser(server: Server, rules: readonly string[]): string | null {
   const { acl } = server;
   const changed = acl.changedCopy(DEFAULT_USER, rules);

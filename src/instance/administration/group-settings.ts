@@ -86,16 +86,13 @@ export class GroupSettings {
       if (after !== undefined || before?.words !== null) this.apply(subject, after?.words ?? null);
   }
 
-  /** Why this server would reject a value; null if it would accept it. */
   problemOf([subject, words]: Assignment): string | null {
     const { kind, name } = parseSubject(subject);
     if (kind === 'user') return this.server.acl.problemOfRules(name, words);
     return this.server.config.problemOfValue(name, words[0] ?? '');
   }
 
-  /**
-   * Disconnects the clients of a disabled user. Redis lets them continue, but in a group the next failover would disconnect them anyway.
-   */
+  /** Redis lets the clients of a disabled user continue, but in a group the next failover would disconnect them anyway. */
   disconnectIfDisabled(name: string, requester: Client | null): void {
     const user = this.server.acl.find(name);
     if (user?.enabled === false)

@@ -82,10 +82,7 @@ export class ManagedDataset implements Gate {
     }
   }
 
-  /**
-   * Refuses data commands while the group is withheld. PSYNC is refused too, because an external replica would replace its data with an
-   * empty dataset.
-   */
+  /** Refuses data commands while the group is withheld. That includes PSYNC, which would empty an external replica. */
   refusal(client: Client, command: Command): string | null {
     if (isInternalClient(client) || this.admitted.has(client)) return null;
     if (command.name === 'psync' || command.name === 'sync') return WITHHELD_ERROR;

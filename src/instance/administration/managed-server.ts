@@ -69,7 +69,7 @@ import { withVersion6Fields } from './version-6.js';
 
 const lineShape = v.object(changesLineFields);
 
-/** Whether a member has written this configuration: only it defines a user with this rule. */
+/** Only a configuration that a member has written defines a user with this rule. */
 export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolean {
   return userLines.some(
     ({ args }) => args[1] === `${INTERNAL_USER_PREFIX}member` && args.includes(`+${MEMBER_COMMAND}`),
@@ -86,7 +86,7 @@ export class ManagedServer implements Administration {
   private readonly replicaQuery: ReplicaChangeQuery;
   /** Whether this server has had all acknowledged changes at some point, unlike one on a new disk. */
   private isInformed = false;
-  /** The group's users and settings; null before the start. */
+  /** Null before the start. */
   private values: GroupSettings | null = null;
   private quarantine: readonly QuarantinedCall[] = [];
   private mayRewrite = true;
@@ -144,8 +144,7 @@ export class ManagedServer implements Administration {
   /** Applies the changes in the member's ledger. Called before the data are loaded, because some settings affect the load. */
   start(lines: OtherLines): void {
     const { acl, config } = this.server;
-    // This is read before the group's changes are applied, because an earlier CONFIG SET of protected-mode would lock the other members
-    // out.
+    // Read before the group's changes are applied, because an earlier CONFIG SET of protected-mode would lock the other members out.
     this.isOpenToClients = acl.defaultUser.isOpen && !config.values['protected-mode'];
     this.values = new GroupSettings(this.server, lines);
     this.readFile(this.values);
@@ -377,7 +376,7 @@ export class ManagedServer implements Administration {
     this.gate.close('absence');
   }
 
-  /** Applies the ledger's file. A corrupt file is ignored, because the member reports it, and sends its changes anyway. */
+  /** A corrupt ledger file is ignored, because the member reports it, and sends its changes anyway. */
   private readFile(values: GroupSettings): void {
     const { config, platform, log } = this.server;
     const path = join(sharedDirectoryOf(config.filePath ?? '', platform.disk), CHANGES_FILE);

@@ -9,7 +9,7 @@ export class MemberChannel {
   private client: Client | null = null;
   private readonly watched = new Set<ServerTopic>();
 
-  /** Attaches a new connection, and sends a status notice, because the member may have missed one on its previous connection. */
+  /** Sends a status notice, because the member may have missed one on its previous connection. */
   attach(client: Client): void {
     if (client === this.client) return;
     this.client = client;

@@ -29,7 +29,7 @@ export const SERVER_IDLE = 1;
 export const SERVER_TOPICS = ['view', 'status'] as const;
 export type ServerTopic = (typeof SERVER_TOPICS)[number];
 
-/** The text of a change notice, which is pushed as a status reply. */
+/** A change notice is pushed as a status reply. */
 export function changeNotice(topic: ServerTopic): string {
   return `${topic} changed`;
 }
@@ -67,7 +67,7 @@ export interface ServerStatus {
   readonly digest: string;
   /** The position in the member's ledger up to which the server has applied changes. */
   readonly position?: LedgerPosition;
-  /** `AccessGate.closing` */
+  /** `AccessGate.closureId` */
   readonly doubt: number;
   readonly isMaster: boolean;
   /** The number of the next batch, if commands wait for it. */

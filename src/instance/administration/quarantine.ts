@@ -55,10 +55,7 @@ export function quarantineRefusal(
   return null;
 }
 
-/**
- * Whether a call may be refused because of its family. Refusing every transaction, or every ordinary GET or SADD, would be an outage in
- * itself.
- */
+/** Refusing every transaction, or every ordinary GET or SADD, would be an outage in itself. */
 function mayRefuseFamily(command: Command, request: Request): boolean {
   return command.isTimedInRuns ? request.end - request.start > QUICK_REQUEST_BYTES : command.name !== 'exec';
 }

@@ -4,10 +4,7 @@
 export const MEMBER_TIMEOUT_MS = 3000;
 /** A working member or replica reacts within this time. After it the server acts by itself. */
 export const REACTION_TIMEOUT_MS = 1000;
-/**
- * A replica whose process was paused for longer may have missed a change of users or settings, because the other members wait only two
- * seconds for it.
- */
+/** A replica that was paused for longer may have missed a change of users or settings, because the members wait only 2 s for it. */
 export const MAX_PAUSE_MS = 1500;
 /** A client waits this long for the member, which decides sooner unless it hangs or is cut off. */
 export const CLIENT_WAIT_MS = 8000;

@@ -57,7 +57,7 @@ export class ViewReporter {
     });
   }
 
-  /** Checks for a change of the view at the end of this event loop turn, when the state is consistent. */
+  /** The check runs at the end of this event loop turn, when the state is consistent. */
   private check(): void {
     if (this.isComparing || !this.channel.isWatched('view')) return;
     this.isComparing = true;

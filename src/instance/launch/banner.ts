@@ -7,7 +7,6 @@ export function versionLine(mode: 'server' | 'sentinel'): string {
   return `Vedette ${mode} v=${VEDETTE_VERSION} redis=${REDIS_VERSION} malloc=v8 bits=64\n`;
 }
 
-/** The text of `--help`. */
 export function usage(programName: string): string {
   return programName.includes('sentinel') ? sentinelUsage(programName) : serverUsage(programName);
 }

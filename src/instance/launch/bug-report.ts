@@ -7,7 +7,6 @@ import { isError } from '../../base/platform/is-error.js';
 import type { Processes } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** The signals that a report is written for, with their numbers. */
 const FATAL_SIGNALS = { SIGABRT: 6, SIGSEGV: 11 } as const;
 /** The exit status of a process that a signal has terminated is this number plus the signal's number. */
 const SHELL_STATUS_OF_SIGNALS = 128;
@@ -44,7 +43,7 @@ export function reportFatalSignals(
   server.debugSubcommands.set('segfault', () => end('SIGSEGV'));
 }
 
-/** The lines of the bug report. Tools search for the first line. */
+/** Tools search for the first line. */
 export function bugReport(error: unknown): string[] {
   const details = isError(error) ? (error.stack ?? String(error)) : String(error);
   return framed([

@@ -7,7 +7,6 @@
 
 import { bytesFromText, isWord, quoteBytes, splitArgs } from '../../base/resp/ascii.js';
 
-/** The request of a command line. */
 export type LaunchRequest =
   | { readonly kind: 'version' }
   | { readonly kind: 'help' }
@@ -15,11 +14,10 @@ export type LaunchRequest =
   | { readonly kind: 'test-config'; readonly start: StartRequest }
   | StartRequest;
 
-/** A request to start a server or a sentinel. */
 export interface StartRequest {
   readonly kind: 'start';
   readonly mode: 'server' | 'sentinel';
-  /** The path of the configuration file as given, or null. */
+  /** The path of the configuration file, as given. */
   readonly path: string | null;
   /** Whether standard input contains more configuration. */
   readonly readStandardInput: boolean;
@@ -31,11 +29,7 @@ export interface StartRequest {
 
 const TEST_CONFIG = '--test-config';
 
-/**
- * Parses a command line.
- * @param programName the name of the executable without its directory; one with `sentinel` in it starts a sentinel
- * @param args the arguments after it
- */
+/** @param programName the name of the executable without its directory; one with `sentinel` in it starts a sentinel */
 export function parseCommandLine(programName: string, args: readonly string[]): LaunchRequest {
   const [first = ''] = args;
   if (first === '-v' || first === '--version') return { kind: 'version' };

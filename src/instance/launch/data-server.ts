@@ -32,7 +32,7 @@ import { checkFailedSyncs } from '../../replication/group/failed-fsync-check.js'
 import { checkLogLength, giveUpClaim } from '../../replication/group/truncated-aof-check.js';
 
 export interface DataService extends Service {
-  /** The cluster node; null outside cluster mode. */
+  /** Null outside cluster mode. */
   readonly cluster: Cluster | null;
   readonly replication: Replication;
   readonly persistence: Persistence;
@@ -155,7 +155,7 @@ function warmUpConfigRewrite(server: Server): void {
   });
 }
 
-/** Applies the `rename-command` lines. Called after all components have registered their commands. */
+/** Must be called after all components have registered their commands. */
 export function renameCommands(server: Server, lines: readonly ConfigLine[]): void {
   for (const line of lines) {
     const [, name = '', newName = ''] = line.args;

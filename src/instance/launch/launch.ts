@@ -42,7 +42,6 @@ export interface Composers {
   readonly sentinel: () => Promise<Compose>;
 }
 
-/** Carries out the request of the process's command line. */
 export function launch(platform: Platform, host: HostProcess, composers: Composers): void {
   const request = parseCommandLine(host.programName, host.args);
   switch (request.kind) {
@@ -116,7 +115,7 @@ class Launch {
     void composer().then((compose) => this.run(compose, lines));
   }
 
-  /** Reads the configuration. Returns null if it was refused; the problem is then already reported. */
+  /** Returns null if the configuration was refused. The problem has then already been reported. */
   private readConfiguration(): OtherLines | null {
     const { request, platform } = this;
     try {
@@ -133,7 +132,7 @@ class Launch {
     }
   }
 
-  /** Checks that a sentinel has a writable configuration file, because it keeps its state there. */
+  /** A sentinel needs a writable configuration file, because it keeps its state there. */
   private checkSentinelFile(): boolean {
     const { filePath } = this.config;
     if (this.request.mode !== 'sentinel') return true;
@@ -150,9 +149,7 @@ class Launch {
     }
   }
 
-  /**
-   * Locks the directory if it belongs to a member of `vedette serve`, because a manually started server must not share it with that member.
-   */
+  /** A manually started server must not share its directory with a member of `vedette serve`. */
   private lockMemberDirectory(): boolean {
     const { disk } = this.platform;
     const path = disk.absolutePath(LOCK_FILE);
@@ -244,7 +241,6 @@ class Launch {
     }
   }
 
-  /** Logs why the start failed, and exits. */
   private fail(text: string): void {
     this.pidFile?.remove();
     for (const line of text.split('\n')) this.log.warning(bytesFromText(line));

@@ -29,7 +29,6 @@ const UNSUPPORTED_FAMILY: ReadonlySet<string> = new Set([
   'ESOCKTNOSUPPORT',
 ]);
 
-/** The kind of a listener, as the log names it. */
 export type ListenerKind = 'tcp' | 'tls' | 'unix';
 
 interface SocketSpec {
@@ -37,7 +36,6 @@ interface SocketSpec {
   readonly address: Address;
   /** Identifies a socket: one that is open stays open as long as a socket with the same key is wanted. */
   readonly key: string;
-  /** Whether the server may start without this socket. */
   readonly optional: boolean;
 }
 
@@ -46,13 +44,12 @@ interface OpenSocket {
   readonly listener: Listener;
 }
 
-/** Turns a `bind` address into one to listen on: `*` is any IPv4 address, `::*` any IPv6 one. */
+/** In `bind`, `*` is any IPv4 address, and `::*` any IPv6 one. */
 export function hostOf(bindAddress: string): string {
   if (bindAddress === '*') return '0.0.0.0';
   return bindAddress === '::*' ? '::' : textFromBytes(bindAddress);
 }
 
-/** Whether a server starts without a socket that has failed with this error. */
 export function mayBeSkipped(code: string, isOptional: boolean): boolean {
   return UNSUPPORTED_FAMILY.has(code) || (isOptional && code === 'EADDRNOTAVAIL');
 }
@@ -62,9 +59,7 @@ export interface ListenersDependencies {
   readonly config: ServerConfig;
   readonly log: Logger;
   readonly onConnection: (connection: Connection) => void;
-  /** The settings for the next connection to the TLS port. */
   readonly tlsSettings: () => TlsServerSettings;
-  /** Whether the next connection to the TLS port may begin its handshake. */
   readonly admitsHandshake: (descriptor: number) => boolean;
 }
 
@@ -73,7 +68,7 @@ export class Listeners {
 
   constructor(private readonly dependencies: ListenersDependencies) {}
 
-  /** The kinds of the open listeners, each once. */
+  /** Without duplicates. */
   get kinds(): ListenerKind[] {
     return [...new Set(this.open.map(({ wanted }) => wanted.kind))];
   }
@@ -104,7 +99,7 @@ export class Listeners {
     });
   }
 
-  /** Stops accepting connections. Accepted connections stay open. */
+  /** Accepted connections stay open. */
   close(): void {
     for (const { listener } of this.open) listener.close();
     this.open = [];

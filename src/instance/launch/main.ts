@@ -19,7 +19,6 @@ const composeOnlyServer: typeof composeDataServer = (parts) => {
   return service;
 };
 
-/** Runs the server or sentinel that this process's command line asks for. */
 export function main(): void {
   const platform = createNodePlatform();
   const refusal = whyNoServers();

@@ -22,7 +22,7 @@ export function memberDirectoryOf({ filePath }: ServerConfig, disk: Disk): strin
     : dirname(filePath);
 }
 
-/** Reports to the member, if there is one, why its server could not load the data. */
+/** Does nothing unless a member has started this server. */
 export function reportLoadFailure(config: ServerConfig, disk: Disk, problem: string): void {
   const directory = memberDirectoryOf(config, disk);
   try {

@@ -29,13 +29,12 @@ export class OomScore {
     });
   }
 
-  /** Sets the score for a role. Called at start and at each change of the role. */
   follow(role: Role): void {
     this.role = role;
     this.apply();
   }
 
-  /** Sets the score for the current configuration and role. Returns false if the system refuses. */
+  /** Returns false if the system refuses the score. */
   private apply(): boolean {
     const mode = this.config.values['oom-score-adj'];
     if (mode === 'no' && this.scoreBefore === null) return true;

@@ -19,7 +19,7 @@ const PERMANENT_DESCRIPTORS = 6;
 
 type ProcessFiles = Pick<Disk, 'readFileSync' | 'listDirectorySync'>;
 
-/** The number of files that this process may have open, or null if the system does not say. */
+/** Null if the system does not report a limit. */
 export function openFilesLimit(disk: Pick<Disk, 'readFileSync'>): number | null {
   try {
     const limits = disk.readFileSync('/proc/self/limits').latin1Slice();
@@ -30,7 +30,7 @@ export function openFilesLimit(disk: Pick<Disk, 'readFileSync'>): number | null 
   }
 }
 
-/** The number of open descriptors, or null if the system does not say. Node's own differ from release to release. */
+/** Null if the system does not report the number. Node's own descriptors differ from release to release. */
 function openDescriptors(disk: ProcessFiles): number | null {
   try {
     return disk.listDirectorySync('/proc/self/fd').length;

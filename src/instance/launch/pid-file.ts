@@ -18,10 +18,7 @@ export class PidFile {
     private readonly log: Logger,
   ) {}
 
-  /**
-   * Writes the file if a path is configured, and always for a background process. A failure is only a warning, because
-   * many servers have no permission to write there.
-   */
+  /** A background process always writes the file. A failure is only a warning, because many servers may not write there. */
   write(isInBackground: boolean): void {
     const { pidfile } = this.config.values;
     if (pidfile === '' && !isInBackground) return;

@@ -9,7 +9,7 @@ import type { Service } from './service.js';
 
 type Host = Pick<HostProcess, 'programName' | 'setTitle'>;
 
-/** Sets the title, and updates it when one of its values changes. */
+/** Updates the title whenever one of its values changes. */
 export function keepTitle(host: Host, config: ServerConfig, runningMode: Service['runningMode']): void {
   if (!config.values['set-proc-title']) return;
   config.follow(['proc-title-template', 'port', 'tls-port', 'bind'], () => {

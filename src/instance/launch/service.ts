@@ -6,20 +6,16 @@ import type { ServerLog } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** The status of a server that accepts connections. */
 export const READY = 'Ready to accept connections';
 
-/** The current role of a data server. */
 export type Role = 'master' | 'replica';
 
-/** The dependencies from which a server is composed. */
 export interface ServiceDependencies {
   readonly platform: Platform;
   readonly config: ServerConfig;
   readonly log: ServerLog;
   /** The configuration lines that the server's components parse themselves. */
   readonly lines: OtherLines;
-  /** Called when a data server changes its role. */
   readonly onRoleChange: (role: Role) => void;
 }
 
@@ -40,8 +36,5 @@ export interface Service {
   readonly release?: () => void;
 }
 
-/**
- * Composes a server.
- * @throws {ConfigFileError} for a line that one of the components refuses
- */
+/** @throws {ConfigFileError} for a line that one of the components refuses */
 export type Compose = (dependencies: ServiceDependencies) => Service;

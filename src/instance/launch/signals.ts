@@ -8,7 +8,7 @@ import type { Logger } from '../../base/log/logger.js';
 import type { Processes } from '../../base/platform/platform.js';
 import { shutdownOptionsOf, type Shutdown } from '../../engine/server/shutdown.js';
 
-/** Shuts the server down at a signal. A second SIGINT makes the process exit immediately. */
+/** A second SIGINT makes the process exit immediately. */
 export function shutDownOnSignals(
   shutdown: Pick<Shutdown, 'schedule' | 'isInProgress'>,
   config: ServerConfig,

@@ -17,7 +17,6 @@ export interface StartListener<Composed extends Service> {
   onReady(service: Composed, kinds: readonly ListenerKind[]): void;
   /** The server cannot start. The process has to exit. */
   onFailure(problem: string): void;
-  /** A data server has taken a role. */
   onRoleChange?(role: Role): void;
   /** The server has shut down, and the process exits next. */
   onShutdown?(): void;

@@ -15,7 +15,7 @@ type Process = Pick<Processes, 'environment' | 'spawn'>;
 export class SystemdSupervision {
   private constructor(private readonly notifier: SystemdNotifier) {}
 
-  /** Starts reporting if the configuration asks for it. Returns null if there is no supervisor. */
+  /** Returns null unless the process is supervised by systemd. */
   static begin(config: ServerConfig, processes: Process, log: Logger): SystemdSupervision | null {
     const { supervised } = config.values;
     if (supervisorOf(config, processes) === null) {
@@ -32,7 +32,7 @@ export class SystemdSupervision {
     return notifier && new SystemdSupervision(notifier);
   }
 
-  /** Reports that the server is ready. From now on its status and its shutdown are reported, too. */
+  /** From now on the server's status and its shutdown are reported too. */
   ready({ server, status }: Pick<Service, 'server' | 'status'>): void {
     this.notifier.sendStatus(status());
     this.notifier.send('READY=1');

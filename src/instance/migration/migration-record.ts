@@ -5,7 +5,6 @@ import { bytesFromText } from '../../base/resp/ascii.js';
 
 export const MIGRATION_COMMAND = 'migration';
 export const SLOT_MOVES: ReadonlySet<string> = new Set(['cluster|migrateslots', 'cluster|importslots']);
-/** The length of the random ids in a migration record. */
 export const ID_LENGTH = 16;
 
 /**

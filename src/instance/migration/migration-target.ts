@@ -94,7 +94,6 @@ export class MigrationTarget implements Gate {
     return writesKeys(client, command) || SLOT_MOVES.has(command.fullName) ? this.refusalText : null;
   }
 
-  /** Adopts the migration record of the snapshot that was loaded last. */
   adoptLoadedRecord(): void {
     const { loadedFields } = this.server.keyspace;
     const json = loadedFields.get(MIGRATION_FIELD);

@@ -44,7 +44,6 @@ export function isEntireDataset({ pattern, slots }: RestoreScope): boolean {
   return pattern === null && slots === null;
 }
 
-/** Whether one restore includes all keys that another one was meant to restore. */
 export function covers(scope: RestoreScope, other: RestoreScope): boolean {
   const { pattern, slots } = scope;
   const hasRange = ([first, last]: readonly [number, number]): boolean =>

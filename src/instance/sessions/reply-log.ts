@@ -91,7 +91,6 @@ export class ReplyLog {
     this.last = last;
   }
 
-  /** Drops the entries of all commands before this sequence number. */
   dropBefore(number: number): void {
     if (number > this.last) {
       this.restartAt(this.last + 1);

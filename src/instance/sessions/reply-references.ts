@@ -30,7 +30,7 @@ const REPRODUCIBLE_READS: ReadonlySet<string> = new Set(
 
 /** A read that may reproduce a part of a command's reply. */
 export interface SourceRead {
-  /** The number of the command. */
+  /** The sequence number of the command. */
   readonly number: number;
   readonly database: number;
   readonly protocol: ProtocolVersion;
@@ -57,10 +57,7 @@ export function collectReads(command: Command, request: Request, reads: string[]
   }
 }
 
-/**
- * Filters a script's keys, because the scripts of job queues declare a dozen keys of other types, and trying a read of each would cost as
- * much as the script.
- */
+/** Job queue scripts declare a dozen keys of other types, and trying to read each would cost as much as the script itself. */
 function isLongString({ database, server }: Client, request: Request, index: number): boolean {
   const entry = database.at(request, index);
   return (
@@ -74,7 +71,10 @@ export class ReplyReferences {
 
   constructor(private readonly server: Server) {}
 
-  /** @param first the number of the first entry @param sources ordered by their numbers */
+  /**
+   * @param first the number of the first entry
+   * @param sources ordered by their numbers
+   */
   shorten(entries: string, first: number, sources: readonly SourceRead[]): string {
     let next = 0;
     return mapEntries(entries, (reply, index) => {
@@ -141,7 +141,6 @@ export class ReplyReferences {
   }
 }
 
-/** Returns null for a corrupt entry. */
 function parseParts(entry: string): (string | Reference)[] | null {
   let parts: unknown;
   try {
@@ -160,10 +159,7 @@ function isPart(part: unknown): part is string | Reference {
   return hasNumbers && args.length > 0 && args.every((arg) => typeof arg === 'string');
 }
 
-/**
- * A checksum that sums the hashes of the lines, so that it ignores their order, because each server orders the members of a set or hash
- * differently.
- */
+/** Sums the hashes of the lines, and so ignores their order, because each server orders the members of a set or hash differently. */
 function checksumOf(text: string): number {
   let sum = 0;
   let hash = 0;

@@ -21,7 +21,6 @@ export class ReplyTagger {
     this.consumedBytes = client.decoder.consumedBytes;
   }
 
-  /** Called before a command with a sequence number runs. */
   beginCommand(sequenceNumber: number, command: Command | undefined): void {
     const { client } = this;
     const lengthBytes = client.decoder.consumedBytes - this.consumedBytes;

@@ -70,7 +70,7 @@ export class SessionRecorder implements ClientSession {
   /** The server's counters at the start of a script; null unless the current command calls one. */
   private scriptStart: ScriptStart | null = null;
   private secrecy: 'none' | 'repeatable' | 'secret' = 'none';
-  /** The reads of the present command, if it is an EXEC. */
+  /** The reads of the current command, if it is an EXEC. */
   private queuedReads: string[][] | null = null;
   /** The reads that could reproduce parts of the replies that are not in a mark yet (reply-references.ts). */
   private sources: SourceRead[] = [];
@@ -91,7 +91,7 @@ export class SessionRecorder implements ClientSession {
     private readonly client: Client,
     readonly session: Session,
     private readonly owner: RecorderOwner,
-    /** Tags the replies; null if the proxy has not requested tags. */
+    /** Null if the proxy has not requested tags. */
     private readonly tagger: ReplyTagger,
   ) {
     this.server = client.server;
@@ -154,7 +154,6 @@ export class SessionRecorder implements ClientSession {
     this.leaveUnit();
   }
 
-  /** Called when the shared execution unit with this client's writes has ended. */
   onUnitEnded(): void {
     const { client, server } = this;
     this.isParked = false;
@@ -224,10 +223,7 @@ export class SessionRecorder implements ClientSession {
     if (this.unit.running === this) this.unit.running = null;
   }
 
-  /**
-   * Before a command runs, determines what its record needs: whether its reply may contain secrets, its queued reads, and the counters at a
-   * script's start.
-   */
+  /** Determines what a command's record needs: whether its reply may contain secrets, its queued reads, and a script's counters. */
   private inspectBeforeExecution(request: Request, named: Command | undefined): void {
     const { client } = this;
     const { transaction } = client;
@@ -268,7 +264,7 @@ export class SessionRecorder implements ClientSession {
     return this.server.keyspace.dirty !== this.dirtyBefore && this.command?.isReadOnly === false;
   }
 
-  /** Handles SESSION CONFIRM and SESSION END. They have no reply, and work inside a transaction. */
+  /** SESSION CONFIRM and SESSION END have no reply, and work inside a transaction. */
   private handleConfirmOrEnd(request: Request): boolean {
     if (request.count === 3 && request.isWord(1, 'confirm')) {
       const number = request.safeInteger(2);

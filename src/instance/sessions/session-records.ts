@@ -17,10 +17,7 @@ import { NO_DATABASE, type Propagation } from '../../engine/server/dispatch/prop
 import { endOfEntryIn, endOfPrefixed, hasPlaceholderAt } from './reply-log.js';
 import type { Session } from './session.js';
 
-/**
- * The progress of a session according to a record. The entries are a range of the input buffer, and not a copy, because a replica parses a
- * record for each write.
- */
+/** The entries are a range of the input buffer, and not a copy, because a replica parses a record for each write. */
 export interface SessionProgress {
   readonly bytes: Buffer;
   readonly writes: number;
@@ -60,7 +57,7 @@ const SCRATCH = allocateBytes(16 * 1024);
 /** Scratch space for the four numbers of the record that is being parsed. */
 const numbers = [0, 0, 0, 0];
 
-/** Parses a session record. Returns null if it is corrupt, or of a kind that this release does not know. */
+/** Returns null if the record is corrupt, or of a kind that this release does not know. */
 export function readRecord(bytes: Buffer, start: number, end: number): SessionRecord | null {
   if (beginsWith(bytes, start, end, ENDED))
     return { kind: 'ended', ids: bytes.latin1Slice(start + ENDED.length, end).split(' ') };
@@ -96,12 +93,10 @@ export function readRecord(bytes: Buffer, start: number, end: number): SessionRe
   };
 }
 
-/** As {@link readRecord}, for a text. */
 export function parseRecord(text: string): SessionRecord | null {
   return readRecord(withView(Buffer.from(text, 'latin1')), 0, text.length);
 }
 
-/** The text of a state with changed entries. */
 export function withEntries(state: SessionState, change: (entries: string) => string): string {
   const { bytes, idStart, entriesStart, end } = state;
   const head = SESSION_RECORD_PREFIX + bytes.latin1Slice(idStart, entriesStart);
@@ -138,17 +133,15 @@ export function endedRecord(ids: readonly string[]): string {
   return ENDED + ids.join(' ');
 }
 
-/** Adds a record to the present execution unit. */
+/** Adds a record to the current execution unit. */
 export function propagateRecord(propagation: Propagation, record: string): void {
   propagation.add(NO_DATABASE, recordCommand(record));
 }
 
-/** Writes the command of {@link recordCommand} for a record that is given as a head and a payload. */
 export function writeRecord(writer: CommandWriter, head: string, rest: Payload): CommandWriter {
   return writer.begin(3).text('REPLCONF').text('CAPA').prefixed(head, rest);
 }
 
-/** Encodes the states of one session. */
 export class StateEncoder {
   private readonly head: Buffer;
   private bytes = SCRATCH;

@@ -13,7 +13,7 @@ import { handleOf } from './session-token.js';
 
 /** The memory of a session without its replies. */
 const SESSION_BYTES = 400;
-/** The size of the cache of recent sessions. It must be a power of two. */
+/** Must be a power of two. */
 const RECENT_CACHE_SIZE = 4096;
 
 type Limits = Pick<ConfigValues, 'session-max-reply-bytes' | 'session-max-memory'>;
@@ -24,9 +24,7 @@ export class SessionTable implements MemoryAccount {
   /** Replies that were not kept because of a limit. */
   droppedReplies = 0;
   private readonly byId = new Map<string, Session>();
-  /**
-   * The sessions by handle. If two share a handle, the later one wins, because the earlier one has ended, or belongs to a former master.
-   */
+  /** If two sessions share a handle, the later one wins, because the earlier one has ended, or belongs to a former master. */
   private readonly byHandle = new Map<number, Session>();
   /** A direct-mapped cache that finds a record's session without creating a string. Sessions with the same index evict each other. */
   private recent: (Session | null)[] | null = null;
@@ -93,7 +91,6 @@ export class SessionTable implements MemoryAccount {
     for (const { replies } of this.byId.values()) replies.trim();
   }
 
-  /** Whether a session may keep this many further bytes of replies. */
   mayKeep({ replies }: Session, bytes: number): boolean {
     const { limits } = this;
     if (replies.sizeBytes + bytes > limits['session-max-reply-bytes']) return false;

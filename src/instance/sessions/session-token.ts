@@ -7,7 +7,7 @@ export interface SessionToken {
   readonly offset: number;
 }
 
-/** Hexadecimal digits of a new id. Proxies use no session with another length, but stored sessions may have one. */
+/** The hexadecimal digits of a new id. Proxies use only ids of this length, but stored sessions may have other lengths. */
 export const ID_LENGTH = 34;
 
 const TOKEN = /^([0-9a-f]+):([0-9a-zA-Z]{40}):(\d{1,16})$/;

@@ -12,7 +12,6 @@ export class Session {
   client: Client | null = null;
   /** Since when the session has had no connection, by the steady clock. */
   detachedAtMs = 0;
-  /** The session's index in the table's cache of recent sessions. */
   cacheIndex = 0;
 
   /** The short id that identifies the session in a shared mark. */

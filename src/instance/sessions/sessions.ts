@@ -50,7 +50,6 @@ import { applySharedMark, isSharedMark, SharedMarkWriter } from './shared-mark.j
 import { ReadOnlyRefusalSession } from './read-only-refusal-session.js';
 import { handleOf, hasDivergedBefore, ID_LENGTH, type SessionToken } from './session-token.js';
 
-/** The outcome of a session's commands. */
 export interface SessionOutcome {
   /** Commands with greater numbers have not run, and never will. */
   readonly last: number;
@@ -114,7 +113,7 @@ export class Sessions implements RecorderOwner {
     this.largeRecorders.add(recorder);
   }
 
-  /** Opens a session for a client. Returns null if `session-max-memory` leaves no room. */
+  /** Returns null if `session-max-memory` leaves no room. */
   open(client: Client): SessionToken | null {
     const { server, table } = this;
     const { identity, offset } = this.replication.history;
@@ -171,10 +170,7 @@ export class Sessions implements RecorderOwner {
     client.session = new ReadOnlyRefusalSession(client);
   }
 
-  /**
-   * A new session id with an unused handle. The handles of sessions that have just ended are avoided too, because the replicas still have
-   * them.
-   */
+  /** The id gets an unused handle. Handles of sessions that have just ended are avoided too, because the replicas still have them. */
   private newId(): string {
     const id = this.server.platform.random.hex(ID_LENGTH);
     const handle = handleOf(id);
@@ -188,7 +184,7 @@ export class Sessions implements RecorderOwner {
     return session?.userName === user.name ? session : undefined;
   }
 
-  /** Detaches a client's session. The client keeps its recorder, because it may have been closed in the middle of a command. */
+  /** The client keeps its recorder, because it may have been closed in the middle of a command. */
   private detach(client: Client): void {
     const recorder = this.recorders.get(client);
     if (recorder === undefined) return;
@@ -288,7 +284,6 @@ export class Sessions implements RecorderOwner {
     }
   }
 
-  /** Adopts the sessions of the snapshot that was loaded last. */
   private adoptLoadedSessions(): void {
     const { loadedFields } = this.server.keyspace;
     if (!this.awaitsSnapshot) return;

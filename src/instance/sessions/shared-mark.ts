@@ -56,7 +56,7 @@ export class SharedMarkWriter {
     return true;
   }
 
-  /** Adds the record to the present execution unit, unless it is empty, and begins the next one. */
+  /** Adds the record to the current execution unit, unless it is empty, and begins the next record. */
   propagate(propagation: Propagation): void {
     if (this.length === PREFIX.length) return;
     propagation.begin(NO_DATABASE, 3)?.text('REPLCONF').text('CAPA').bytes(this.bytes, 0, this.length);

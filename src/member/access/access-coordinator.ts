@@ -39,7 +39,6 @@ import type { ServerLink } from './server-link.js';
 export interface AccessCoordinatorContext extends ServerAccessContext {
   readonly self: MemberName;
   readonly log: Logger;
-  /** Checks whether the server of another member is the master. */
   readonly checkLeadership: LeadershipCheck;
 }
 

@@ -13,7 +13,6 @@ import type { ShardId } from '../model/layout.js';
 import { serverName, type MemberName } from '../model/member-list.js';
 import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS } from '../timeouts.js';
 
-/** Checks whether a member's server is the master right now. */
 export type LeadershipCheck = (
   member: MemberName,
   shard: ShardId | undefined,

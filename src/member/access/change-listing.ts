@@ -37,7 +37,6 @@ export function listChanges(
     });
 }
 
-/** The users and directives about which the files of these members disagree. */
 export function differingSubjects(reports: readonly Report[]): Subject[] {
   const files = reports.flatMap(({ access }) => (access?.files ? [new Map(access.files)] : []));
   const subjects = new Set(files.flatMap((file) => [...file.keys()]));

@@ -8,10 +8,7 @@ import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import { TURN_EXPIRY_MS } from '../timeouts.js';
 
-/**
- * The member that serializes the changes of users and settings. In a cluster it runs the master of the first shard whose master is
- * reachable.
- */
+/** The member that serializes the changes. In a cluster it is the member of the first reachable master, in shard order. */
 export function coordinatingMember({ shards }: GroupView): MemberName | undefined {
   return shards.find(({ master }) => master !== null)?.master?.name;
 }
@@ -30,10 +27,7 @@ export class ChangeQueue {
     return this.requestedAtMs.keys().next().value;
   }
 
-  /**
-   * Records whether a member still wants a turn, and returns whether it is first in the queue. An entry expires unless its member repeats
-   * the request.
-   */
+  /** Returns whether the member is first in the queue. An entry expires unless its member repeats the request. */
   update(name: MemberName, wantsTurn: boolean): boolean {
     const { requestedAtMs, first } = this;
     const nowMs = this.clock.monotonicMs();

@@ -51,7 +51,6 @@ export class ConfigFiles {
     this.localFile = ledger.files && this.fingerprintsOf(ledger.files);
   }
 
-  /** Returns a function that gives the fingerprints of the lines about a subject in all files. */
   linesIn(members: Members | null): (subject: Subject) => string[] {
     const files = [this.localFile, ...(members === null ? [] : this.otherFiles(members))];
     return (subject) => [...new Set(files.flatMap((file) => lineIn(file, subject) ?? []))];
@@ -114,10 +113,7 @@ export class ConfigFiles {
     this.ledger.record(lost.map(({ subject }) => ({ subject, words: [], overrides: [] })));
   }
 
-  /**
-   * The ledger changes for edited lines that replace a group-wide value. Other edits need no change, because the server has read the file
-   * itself.
-   */
+  /** The ledger changes for edited lines that replace a group-wide value. The server has read all other edits from the file itself. */
   private editsIn(members: Members, lines: readonly Assignment[], file: Fingerprints): NewChange[] {
     const before = this.localFile ?? recordedFile(this.ledger, this.self);
     if (before === null) return [];
@@ -163,7 +159,6 @@ export function flagLinesOf({ hasMaxmemoryFlag, memoryBudgetBytes }: MemberSetti
   return hasMaxmemoryFlag === true ? [[subjectOf('setting', 'maxmemory'), [String(memoryBudgetBytes)]]] : [];
 }
 
-/** The memory of this member's machine, with the `maxmemory` that its servers have or would get. */
 export function machineMemoryOf(settings: MemberSettings, { changes }: Ledger): MachineMemory {
   const { totalMemoryBytes: totalBytes, memoryBudgetBytes, hasMaxmemoryFlag, config } = settings;
   const sharedBytes = Number(changes.get(subjectOf('setting', 'maxmemory'))?.words?.[0]);
@@ -180,7 +175,7 @@ export function configuredValue({ changes, files }: Ledger, directive: string): 
   return (changes.get(subject)?.words ?? files?.find(([each]) => each === subject)?.[1])?.[0];
 }
 
-/** The fingerprints of a member's latest `--config` according to the ledger. Returns the same object until that file changes. */
+/** Returns the same object until the member's `--config` changes. */
 export function recordedFile({ changes }: Ledger, name: MemberName): Fingerprints | null {
   const change = changes.get(subjectOf('file', name));
   if (change?.overrides[0] !== HEADING) return null;

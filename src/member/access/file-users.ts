@@ -20,7 +20,7 @@ export class FileUsers {
     private readonly ledger: Ledger,
   ) {}
 
-  /** The logins that this member accepts. It is the same array until they change. */
+  /** Returns the same array until the logins change. */
   current(master: MemberName): readonly Assignment[] {
     if (!this.isWitness) return this.localLogins.users;
     return (this.received.get(master) ?? [...this.received.values()].at(0) ?? NO_LOGINS).users;

@@ -61,7 +61,7 @@ export class LedgerFile {
     return this.sizeBytes > this.firstLineBytes;
   }
 
-  /** Whether a line can be appended. Otherwise the next write must rewrite the file. */
+  /** If false, the next write must rewrite the file. */
   get mayAppend(): boolean {
     const { sizeBytes } = this;
     if (!this.isIntact || sizeBytes > Math.max(2 * this.firstLineBytes, MIN_REWRITE_BYTES)) return false;

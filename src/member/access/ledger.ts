@@ -59,7 +59,6 @@ export class Ledger {
   private syncedDigest = '';
   private writer: 'idle' | 'writing' | 'writing-again' = 'idle';
 
-  /** @throws ServeError */
   constructor(
     private readonly platform: Platform,
     private readonly settings: Pick<MemberSettings, 'directory' | 'list' | 'self'>,
@@ -100,10 +99,7 @@ export class Ledger {
     return [...this.settingNames].sort();
   }
 
-  /**
-   * The changes after a reader's position. That position may be beyond the end of its run, because a crash or a restored disk can lose
-   * changes.
-   */
+  /** The reader's position may be beyond the end of its run, because a crash or a restored disk can lose changes. */
   changesAfter(position: LedgerPosition | undefined): Changes {
     const end = this.runs.find(({ run }) => run === position?.run);
     return end && position ? this.log.after(Math.min(position.sequence, end.sequence)) : this.log.all();

@@ -153,7 +153,7 @@ export class Passwords {
     ];
   }
 
-  /** The digests of this member's passwords. They are cached, because each reconciliation needs them several times. */
+  /** Cached, because each reconciliation needs the digests several times. */
   private get localDigests(): LocalDigests {
     const { digests } = this;
     const passwords = this.settings.passwords();
@@ -176,7 +176,6 @@ export class Passwords {
     return this.ledger?.passwords ?? [];
   }
 
-  /** The passwords in the settings of the members. */
   private get configuredHashes(): string[] {
     return [
       ...new Set([...this.localHashes, ...[...this.others.values()].flatMap(({ hashes }) => hashes)]),

@@ -26,7 +26,7 @@ export class SecretController {
     this.conditionTimer = new ConditionTimer(deadlines);
   }
 
-  /** Adopts the latest keyring of the other members. Returns true if the local one was out of date. */
+  /** Returns true if the local keyring was out of date. */
   adopt(contacts: Contacts): boolean {
     const localKeyring = this.memberDirectory.keyring;
     let latest = localKeyring;

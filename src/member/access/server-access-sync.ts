@@ -25,7 +25,6 @@ import {
 } from './quorums.js';
 import { ServerLink } from './server-link.js';
 
-/** The stages of one batch of the server's changes. */
 type BatchState =
   | { readonly kind: 'asking'; readonly batch: number; readonly round: number; readonly sinceMs: number }
   | { readonly kind: 'deciding'; readonly batch: number; readonly refusal: string | null }
@@ -52,7 +51,6 @@ export interface ChangeCoordinator {
 }
 
 export class ServerAccessSync {
-  /** The link to the local server; null while there is no server. */
   link: ServerLink | null = null;
 
   private readonly conditionTimer: ConditionTimer<'alone'>;
@@ -95,7 +93,7 @@ export class ServerAccessSync {
     };
   }
 
-  /** Attaches to the member's current server process. Called before the member's report is used. */
+  /** Must be called before the member's report is used. */
   attach(server: ServerProcess | null): void {
     if (server !== (this.link?.server ?? null)) {
       this.link?.close();

@@ -15,7 +15,7 @@ import { checkLeadership } from '../components/leadership-check.js';
 import type { ServerProcess } from '../components/server-process.js';
 
 export class ServerLink {
-  /** The server's last status; null until the running process has responded. */
+  /** Null until the running server process has responded. */
   status: ServerStatus | null = null;
   /** The users and directives of `--config`, as the latest process has read them. */
   files: readonly Assignment[] | null = null;

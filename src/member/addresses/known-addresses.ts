@@ -37,10 +37,7 @@ export class KnownAddresses {
     platform.network.useAddressBook?.(this.addresses);
   }
 
-  /**
-   * The cached addresses that are valid on other machines too. The member's own name is left out, because it may resolve differently on
-   * this machine.
-   */
+  /** The addresses that are valid on other machines too. The member's own name is left out, because it may resolve differently here. */
   get shared(): NonNullable<Report['addresses']> {
     return [...this.addresses.byName].filter(([host]) => !this.localNames.map(hostOf).includes(host));
   }
@@ -63,8 +60,7 @@ export class KnownAddresses {
       network.resolve(host, (error, _first, isLastKnown, found) => {
         if (error !== null || isLastKnown) this.retryLater();
         if (error !== null) return this.adoptFromPeers(host, contacts);
-        // Last known addresses are stored too, because a slow DNS server always misses the timeout, and its results arrive only in that
-        // form.
+        // Last known addresses are stored too, because they are the only results of a DNS server that always misses the timeout.
         const last = this.addresses.lastAddresses(host) ?? [];
         if (last.toSorted().join() !== found.toSorted().join()) this.addresses.byName.set(host, found);
         this.mapSelfToLocalHost();

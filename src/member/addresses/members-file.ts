@@ -5,7 +5,6 @@ import { isSystemError, systemErrorText } from '../../base/platform/system-error
 import { ServeError } from '../model/errors.js';
 import { checkedList, parseMemberNames, type MemberList, type MemberName } from '../model/member-list.js';
 
-/** @throws ServeError */
 export function readMembersFile(
   disk: Disk,
   path: string,

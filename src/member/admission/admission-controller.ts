@@ -78,7 +78,7 @@ export class AdmissionController {
     return [...new Set([name, ...names])];
   }
 
-  /** Whether the member is admitted to its group, and so may start its servers and proxy now. */
+  /** Whether the member may start its servers and proxy now. */
   admits(groupView: GroupView): boolean {
     const { memberDirectory, settings } = this.context;
     if (memberDirectory.pending !== null) return false;
@@ -111,7 +111,7 @@ export class AdmissionController {
     return true;
   }
 
-  /** Whether the member is still admitted to its group, and so may keep its servers and proxy running. */
+  /** Whether the member may keep its servers and proxy running. */
   staysAdmitted(groupView: GroupView): boolean {
     const found = admissionBlocker(this.factsIn(groupView));
     const isClone = this.conditionTimer.hasHeld('clone', found?.kind === 'clone', REPORT_EXPIRY_MS);

@@ -27,10 +27,7 @@ export class GenerationsFile {
     readonly path: string,
   ) {}
 
-  /**
-   * Merges both slots by taking the higher generations, because generations only grow. Returns null if neither slot is intact.
-   * @throws the system's error
-   */
+  /** Merges both slots by taking the higher generations, because generations only grow. Returns null if neither slot is intact. */
   read(): Generations | null {
     const text = textIn(this.platform.disk, this.path);
     if (text === null) return {};
@@ -42,7 +39,6 @@ export class GenerationsFile {
     return slots.every((slot) => slot === null) ? null : merged;
   }
 
-  /** @throws the system's error */
   writeSync(generations: Generations): void {
     const slot = this.encode(generations);
     this.slotBytes = 0;

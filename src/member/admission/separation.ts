@@ -15,7 +15,6 @@ const UNRESOLVABLE_HOST = 'separated.invalid';
 const VOTER = /^([0-9a-f]{40})@(.*):(\d+)$/;
 const VOTER_PORTS: readonly PortKind[] = ['server', 'peers'];
 
-/** The new name for each name of the original group. */
 export type Renaming = (former: MemberName) => MemberName;
 
 export function renamingIn({ localMember, savedName, formerNames, contacts }: AdmissionFacts): Renaming {
@@ -70,10 +69,7 @@ function renamedShards(layout: ShardedLayout, rename: Renaming): ShardedLayout {
   };
 }
 
-/**
- * Removes the original group's addresses from a server's files. Idempotent, so it can be repeated after a crash.
- * @throws the system's error
- */
+/** Removes the original group's addresses from a server's files. Idempotent, so it can be repeated after a crash. */
 export function forgetOriginal(files: ServerFiles, rename: Renaming): void {
   for (const kind of ['server', 'sentinel'] as const) {
     const lines = files
@@ -100,8 +96,7 @@ function renamedLine(args: readonly string[], rename: Renaming): readonly string
 
 function renamedVoters(text: string, rename: Renaming): string {
   const revive = (key: string, value: unknown): unknown => {
-    // Drops the stored member list, because it has the old names. The membership record gets a new list when all members have declared
-    // theirs.
+    // Drops the stored member list, because it has the old names. The record gets a new list when all members have declared theirs.
     if (key === 'local' || key === 'list') return undefined;
     const [, id, host, port] = VOTER.exec(typeof value === 'string' ? value : '') ?? [];
     if (id === undefined) return value;

@@ -17,17 +17,11 @@ import { GenerationsFile, type Generations } from './generations-file.js';
 const FILE = 'generations.txt';
 /** Departed members are forgotten when more than this many members are known. */
 const MAX_MEMBERS = 1000;
-/**
- * After a rollback the generation jumps by this much, because an absent peer may remember a later generation, which must not cause a second
- * alarm.
- */
+/** After a rollback the generation jumps by this much, so that a later one that an absent peer remembers causes no second alarm. */
 const GENERATION_JUMP = 1_000_000_000;
 
 export class VolumeGenerations {
-  /**
-   * The generation that heartbeats announce. It is 0 until this process has written the file, because an earlier process may not have
-   * synced it.
-   */
+  /** The generation that heartbeats announce. It is 0 until this process has written the file, which may have been unsynced before. */
   localGeneration = 0;
   /** The generations on disk. Null if the file is corrupt, which is not treated as a rollback. */
   private saved: Generations | null;

@@ -82,8 +82,7 @@ export function serverLines(inputs: ConfigurationInputs, role: ServerRole): stri
  */
 function stallLines({ downAfterMs, busyTimeoutMs = 0, list }: MemberSettings): string[] {
   const limitMs = Math.max(downAfterMs, busyTimeoutMs);
-  // At the busy timeout even a group of two restarts its master. Without that timeout only a larger group can recover, by electing another
-  // master.
+  // At the busy timeout even a group of two restarts its master. Without that timeout only a larger group recovers, by an election.
   const holdsClients = list.names.length > (busyTimeoutMs > 0 ? 1 : 2);
   return [
     `watchdog-period ${Math.min(MAX_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,

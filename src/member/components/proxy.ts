@@ -52,10 +52,7 @@ export function startGroupProxy(
   return proxy;
 }
 
-/**
- * The seed nodes from which a proxy discovers the cluster. There are two on each machine, so that the proxy can start while any one shard
- * is down.
- */
+/** There are two seed nodes on each machine, so that the proxy can start while any one shard is down. */
 export function clusterSeeds(list: MemberList, group: Group): HostAndPort[] {
   const layout = shardedLayoutOf(group);
   const serversOf = (name: MemberName): HostAndPort[] =>
@@ -65,7 +62,6 @@ export function clusterSeeds(list: MemberList, group: Group): HostAndPort[] {
   return (layout === null ? list.names : hostsIn(layout)).flatMap((name) => serversOf(name).slice(0, 2));
 }
 
-/** The callback for the opening of a proxy's ports. */
 export function listenErrorHandler(
   onFailure: (error: ServeError) => void,
 ): (error: ProxyError | null) => void {
@@ -149,7 +145,7 @@ export function createGroupProxy(
   );
 }
 
-/** Notifies the proxy of stalled and busy servers, because a stuck server cannot report its running command itself. */
+/** A stuck server cannot report its running command to the proxy itself. */
 export function notifySlowServers(proxy: Proxy | null, servers: Routing['slowServers']): void {
   for (const { name, nodeId, stall, isBusy } of servers) {
     const address = nodeId === undefined ? addressOf(name, 'server') : proxy?.addressOfNode(nodeId);

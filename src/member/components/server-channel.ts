@@ -14,7 +14,7 @@ export class ServerChannel {
 
   constructor(private readonly connect: (handlesPush: (reply: Reply) => boolean) => ClientConnection) {}
 
-  /** Sends a command. It must be one that never blocks at the server, because reads of the view would queue behind it. */
+  /** The command must never block at the server, because reads of the view would queue behind it. */
   request(command: readonly string[], callback: ResponseCallback): void {
     if (this.connection?.isClosed !== false) this.connection = this.open();
     this.connection.ask(command, callback);

@@ -78,7 +78,6 @@ type State =
   | { readonly kind: 'ending'; readonly timers: readonly Timer[]; readonly stopCallbacks: (() => void)[] };
 
 export class ServerProcess {
-  /** The last view that the running server reported. */
   view: LocalServerState | null = null;
   /** Whether the server replies BUSY, because a script is running. */
   isBusy = false;
@@ -100,10 +99,7 @@ export class ServerProcess {
   /** For each subject of {@link ensure}: the last command, which the server has accepted or which is in flight. */
   private readonly applied = new Map<string, { readonly text: string; isAccepted: boolean }>();
   private lastLoggedProblem = '';
-  /**
-   * The last member password that the server is known to accept. It is needed because a member that was absent skips the steps of a secret
-   * rotation.
-   */
+  /** The last member password that the server is known to accept, because an absent member skips the steps of a secret rotation. */
   private acceptedPassword: string | undefined;
 
   constructor(private readonly context: ComponentContext) {
@@ -124,15 +120,11 @@ export class ServerProcess {
     return this.state.kind === 'running';
   }
 
-  /**
-   * The fraction of a CPU core that the server has used recently. During a slow command the server cannot report it, so a full core is
-   * assumed.
-   */
+  /** The fraction of a CPU core that the server has used recently. A full core is assumed during a slow command. */
   get usedCores(): number {
     return this.context.stallMonitor.isWorking ? 1 : Number(this.view?.info.get('used_cores') ?? 0);
   }
 
-  /** Opens another connection to the server. */
   connect(handlesPush?: ConnectionOptions['handlePush']): ClientConnection {
     const { platform, network } = this.context.machine;
     const { settings, stallMonitor } = this.context;
@@ -181,7 +173,6 @@ export class ServerProcess {
     });
   }
 
-  /** Stops the server with SIGTERM, and calls back when it has exited. */
   stop(callback: () => void): void {
     const { state } = this;
     if (state.kind === 'stopped') return callback();
@@ -216,7 +207,7 @@ export class ServerProcess {
     return false;
   }
 
-  /** Sends a command. A refusal is logged once. */
+  /** A refusal is logged once. */
   sendCommand(
     command: readonly string[],
     callback: (problem: string | null) => void = () => undefined,
@@ -233,7 +224,7 @@ export class ServerProcess {
     this.commands.ask(command, onReply);
   }
 
-  /** Called every `HEARTBEAT_MS`. Reads the view unless the server is idle, because its offset and its load change without a notice. */
+  /** Reads the view unless the server is idle, because its offset and its load change without a notice. */
   heartbeat(): void {
     if (this.view === null || this.reading !== 'no') return;
     if (!this.view.isIdle) return this.read();

@@ -135,7 +135,6 @@ export function queueOverloadIn(info: InfoFields): OverloadReport | undefined {
   return { cause: 'queue', command, client, sinceMs: Number(info.get('overload_since_ms')) };
 }
 
-/** The view of any server, from its reply to INFO. */
 export function readInfo(reply: Reply): ServerView | null {
   return readServer([[0, reply]], { list: { isCluster: false } })?.shared ?? null;
 }

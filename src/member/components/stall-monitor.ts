@@ -41,7 +41,6 @@ import { QuarantineList } from './quarantine-list.js';
 const REPLAY_FACTOR = 2;
 
 export class StallMonitor {
-  /** The last stall. */
   private stall: StallReport | undefined;
   private readonly path: string;
   private readonly heartbeatPath: string;
@@ -94,7 +93,6 @@ export class StallMonitor {
     return this.platform.clock.monotonicMs() - this.busyAtMs < HEARTBEAT_MS;
   }
 
-  /** Whether the server is still stalled or doing slow work. */
   get isSlowOrStalled(): boolean {
     return this.workHeartbeat !== null || this.runningStall !== undefined;
   }
@@ -158,7 +156,7 @@ export class StallMonitor {
     return true;
   }
 
-  /** Called when the server exits. Returns whether a client's command caused the exit. */
+  /** Returns whether a client's command caused the exit. */
   onExit(): boolean {
     const wasKilled = this.process === null;
     const command = this.read();

@@ -24,7 +24,6 @@ export interface NodePlacement {
   /** Whether the node has ever owned slots or replicated from a master. */
   readonly wasPlaced: boolean;
   markPlaced(): void;
-  /** Whether the node may start a full resynchronization from the shard's master now. */
   mayStartFullSync(shard: ShardView): boolean;
   /** Makes the node the master if the layout calls for that. */
   reconcile(local: LocalView, server: ServerProcess): MemberCondition[];

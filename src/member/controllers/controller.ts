@@ -17,13 +17,12 @@ import type { Witness } from './witness.js';
 export interface ControllerContext extends ComponentContext {
   readonly ledger: Ledger;
   readonly fileUsers: FileUsers;
-  /** The member's proxy; null for a witness. */
+  /** Null for a witness. */
   proxy(): Proxy | null;
   configurationInputs(): ConfigurationInputs;
   lastResponseAtMs(name: MemberName): number | null;
 }
 
-/** The result of one reconciliation of the group. */
 export interface ReconcileResult {
   /** The components run, and the server does its job in the group. */
   readonly isServing: boolean;
@@ -37,13 +36,12 @@ export interface ReconcileResult {
 export type ControllerReport = Pick<ServerReport, 'hasData' | 'view'> & Pick<Report, 'onlyJob' | 'sentinel'>;
 
 export interface Controller {
-  /** The server process; null for a witness. */
+  /** Null for a witness. */
   readonly server: ServerProcess | null;
   readonly witness: Witness | null;
   /** Recovers slots after `accept-loss`; null outside a cluster. */
   readonly recovery: SlotRecovery | null;
   describe(): ControllerReport;
-  /** Whether all of the controller's components run and respond. */
   readonly hasAllComponents: boolean;
   /** Called every `HEARTBEAT_MS`. */
   heartbeat(): void;
@@ -56,7 +54,7 @@ export interface Controller {
    * @param lostSlots the slots whose loss the operator has accepted
    */
   acceptLoss(local: LocalView, lostSlots: string, callback: (refusal: string | null) => void): void;
-  /** Stops the server. A master switches over first. */
+  /** A master switches over first. */
   stop(callback: () => void): void;
   /** Closes the remaining components, after the proxy has stopped. */
   close?(): void;

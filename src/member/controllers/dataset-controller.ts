@@ -52,7 +52,7 @@ export class DatasetController {
     return [...this.expectations.keys()].sort();
   }
 
-  /** Records that a sidecar expects another dataset. The sidecar repeats this with each heartbeat. */
+  /** The sidecar repeats its expectation with each heartbeat. */
   recordExpectedDataset(id: string): void {
     const { expectations, schedule } = this;
     const isNew = !expectations.has(id);

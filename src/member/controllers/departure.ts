@@ -68,7 +68,7 @@ export class DepartureController {
     return [];
   }
 
-  /** Whether this member has left the group, and so must not restart its components. */
+  /** A member that has left the group must not restart its components. */
   blocksStart(groupView: GroupView): boolean {
     if (this.isUnderWay && this.successors.length > 0)
       this.log.notice(

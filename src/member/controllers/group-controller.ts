@@ -31,19 +31,14 @@ import { ensureCredentials } from './server-credentials.js';
 import { Witness } from './witness.js';
 
 export class GroupController implements Controller {
-  /** The server process; null for a witness. */
   readonly server: ServerProcess | null;
   readonly witness: Witness | null;
   readonly recovery = null;
-  /** The server of a witness that used to be a data member. */
   private readonly formerDataServer: ServerProcess | null;
   private readonly onlyJob: Report['onlyJob'];
   private readonly conditionTimer: ConditionTimer<'silent' | 'busy' | 'astray'>;
   private readonly savedPortLines: readonly (readonly string[])[];
-  /**
-   * The announcer and the Sentinel port are created at the first reconciliation, because a new member learns the master and the epoch from
-   * its peers.
-   */
+  /** The announcer and the port are created at the first reconciliation, because a new member learns master and epoch from its peers. */
   private announcer: Announcer | null = null;
   private port: SentinelPort | null = null;
   private hasData = false;

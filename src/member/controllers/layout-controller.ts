@@ -53,7 +53,7 @@ export class LayoutController {
     this.conditionTimer = new ConditionTimer(schedule);
   }
 
-  /** Adopts the newest committed layout of the other members. Returns true if the local one was out of date. */
+  /** Returns true if another member had a newer committed layout. */
   adopt({ group, others }: GroupView): boolean {
     const layouts = others.flatMap((report) => report.group?.layout ?? []);
     const newest = layouts.sort((a, b) => b.version - a.version).at(0);
@@ -147,7 +147,7 @@ export class LayoutController {
   }
 }
 
-/** The same object if there is none. */
+/** Returns the same object if no step is due. */
 function automaticStep(groupView: GroupView, layout: Layout, facts: SustainedConditions): Layout {
   const next = convergedLayout(groupView, layout, facts);
   return next === layout ? withNewVoters(layout, groupView.all) : withVoters(next, groupView.all);

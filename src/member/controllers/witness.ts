@@ -56,7 +56,6 @@ export class Witness {
     this.state = this.read() ?? newWitness(this.newId());
   }
 
-  /** The latest membership record that a master has sent. */
   get record(): GroupRecord | null {
     return this.state.record;
   }
@@ -65,7 +64,6 @@ export class Witness {
     return this.state.promised;
   }
 
-  /** The member that runs the master of the latest membership record. */
   get master(): MemberName | undefined {
     const { record } = this;
     const name = record && allMembers(record).find(({ id }) => id === record.master)?.name;
@@ -85,7 +83,7 @@ export class Witness {
     return username === users.loginOf('replica').username && users.accepts('replica', password);
   }
 
-  /** Handles a vote request (REPLCONF PREPARE). */
+  /** Handles REPLCONF PREPARE. */
   handleRequest(args: readonly string[], caller: VoteRequester): void {
     if (this.requests.push({ args, caller }) === 1) this.processNextRequest();
   }

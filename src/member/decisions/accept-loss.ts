@@ -26,7 +26,7 @@ export function acceptLossRefusal(local: LocalView): string | null {
   return best === localServer ? null : `${best.name} has more of the data; name that member`;
 }
 
-/** The shard's servers at members that have just started. Such a member responds before it participates in the group view. */
+/** The shard's servers at members that have just started, which respond before they participate in the group view. */
 function startingServers({ groupView, localServer }: LocalView): ServerReport[] {
   return [...groupView.contacts.values()].flatMap((contact) =>
     contact.kind === 'answered' &&

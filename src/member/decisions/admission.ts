@@ -56,7 +56,6 @@ export interface SeparatedGroup {
   readonly keyring?: Keyring;
 }
 
-/** Why the member's components must not run; null if no reason is known. */
 export function admissionBlocker(facts: AdmissionFacts): AdmissionBlocker | null {
   return (
     copiedDirectoryBlocker(facts) ??
@@ -123,10 +122,7 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
   };
 }
 
-/**
- * The new group of a member with the same list that has already separated these copied directories from their original; null if there is
- * none.
- */
+/** The new group of a member with the same list that has already separated these copied directories from their original. */
 export function separatedMember({
   localMember,
   group,
@@ -146,7 +142,6 @@ export function separatedMember({
   return null;
 }
 
-/** Why `vedette group separate` is refused; null if it may proceed. */
 export function separationRefusal(facts: AdmissionFacts): string | null {
   const { localMember, contacts } = facts;
   const [working] = runningListedPeers(facts);

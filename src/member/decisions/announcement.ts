@@ -8,7 +8,7 @@ import { maxOf } from '../../base/platform/arrays.js';
 import type { Announcement, Report } from '../model/report.js';
 import type { Leader } from './shard-view.js';
 
-/** The announcement with the highest epoch; the first one in case of a tie. */
+/** The first announcement wins a tie of epochs. */
 export function newestOf(first: Announcement, others: readonly Announcement[]): Announcement {
   return others.reduce((a, b) => (b.epoch > a.epoch ? b : a), first);
 }

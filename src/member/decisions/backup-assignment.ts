@@ -10,7 +10,7 @@ type Reporter = Pick<Report, 'name' | 'phase' | 'group' | 'backup'>;
 
 export type BackupAssignment =
   | { readonly kind: 'none' }
-  /** The member starts its follower when this has been the decision for `afterMs`. */
+  /** The member starts its follower when the decision has been the same for `afterMs`. */
   | { readonly kind: 'start' | 'relieve'; readonly afterMs: number }
   | { readonly kind: 'go-on' };
 

@@ -18,7 +18,7 @@ export const EQUAL_LIMIT_SHARE = 0.98;
 /** The headroom above the reported data size, because a report lags behind the data, and a new master needs buffers for its replicas. */
 const FLOOR_MARGIN = 1.1;
 
-/** The layout has the memory of the machines that do not answer. Undefined if it has no record of this one. */
+/** For an unreachable machine the result comes from the layout; undefined if the layout has no record of it. */
 export function memoryOf(groupView: GroupView, name: MemberName): MachineMemory | undefined {
   const report = groupView.reportOf(name);
   if (report !== undefined) return report.memory;
@@ -61,7 +61,7 @@ export function exceedsLocalLimit({ groupView, localServer, shard }: LocalView):
   return EQUAL_LIMIT_SHARE * (shard.master?.usedBytes ?? 0) > limitBytes;
 }
 
-/** Why a server with this limit would evict keys of the shard, or refuse its writes, although the present master does not; null if nothing shows that. */
+/** Why a server with this limit would evict keys or refuse writes although the current master does not; null if no reason is known. */
 export function shortageAt(groupView: GroupView, shard: ShardView, limitBytes: number): string | null {
   const { master } = shard;
   if (master?.usedBytes === undefined || master.usedBytes <= limitBytes) return null;
@@ -112,7 +112,7 @@ export function shortageForMove(groupView: GroupView, shard: ShardView, name: Me
   const totalBytes = memoryOf(groupView, name)?.totalBytes ?? Infinity;
   if (hosted.length > 1 && neededBytes > totalBytes)
     return `${hosted.length} servers and their data need about ${formatBytes(neededBytes)}, and the machine has ${formatBytes(totalBytes)}`;
-  // A replica evicts nothing, and a small one is better than a lost one.
+  // A replica evicts nothing, and a replica with little memory is better than a lost one.
   const isReplicaLost = shard.members.some(
     (member) =>
       shard.layoutEntry?.target.includes(member) === false && groupView.reportOf(member) === undefined,

@@ -10,7 +10,7 @@ import { shardOf } from './layout.js';
 import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './layout-consensus.js';
 
-/** `hand-over`: a leaving master first switches over, because a master never removes its own vote. */
+/** `switchover`: a leaving master first switches over, because a master never removes its own vote. */
 export type DepartureStep = 'stay' | 'switchover' | 'leave';
 
 /** @param successors the members of the new list without this member, all of which have that list */

@@ -14,7 +14,6 @@ import type { GroupView } from './group-view.js';
 export const WITHHELD = 'The group is new and empty, and serves no data';
 export const REMOUNT_ADVICE = 'If the members have started without their volumes, restart them with those.';
 
-/** Why these members must not found a group yet; empty if they may. */
 export function foundingBlockers(reports: readonly Report[]): MemberCondition[] {
   const signs = evidenceIn(reports);
   const files = signs.filter(({ kind }) => kind === 'file');
@@ -30,16 +29,13 @@ export function foundingBlockers(reports: readonly Report[]): MemberCondition[] 
   return signs.filter(({ kind }) => kind === 'unread').map(({ text }) => waiting(text));
 }
 
-/** The evidence of existing data because of which a new group is withheld from clients; undefined if there is none. */
+/** The evidence of existing data for which a new group is withheld from clients. */
 export function evidenceAtFounding(reports: readonly Report[]): DataEvidence[] | undefined {
   const signs = evidenceIn(reports);
   return signs.length === 0 ? undefined : signs;
 }
 
-/**
- * The evidence of existing data for a withheld group. A backup that was seen once stays evidence, because its location may have been
- * unmounted too.
- */
+/** A backup that was seen once stays evidence, because its location may have been unmounted too. */
 export function currentEvidence({ group, all }: GroupView): DataEvidence[] {
   const seen = (group.signs ?? []).filter(({ kind }) => kind === 'backup');
   const signs = [...all.flatMap((report) => report.signs ?? []), ...seen];
@@ -64,7 +60,7 @@ export function withheldConditions(groupView: GroupView): MemberCondition[] {
   return [{ kind: 'dataset', text, detail: `${choice} To start empty:`, command: startEmptyCommand(name) }];
 }
 
-/** @param datasets those that the waiting sidecars have served */
+/** @param datasets the datasets that the waiting sidecars have served */
 export function sidecarConditions(name: MemberName, datasets: readonly string[]): MemberCondition[] {
   if (datasets.length === 0) return [];
   return [
@@ -77,10 +73,7 @@ export function sidecarConditions(name: MemberName, datasets: readonly string[])
   ];
 }
 
-/**
- * Whether a sidecar may serve the dataset that a member offers.
- * @param served the dataset that the sidecar has served so far; null if there is none
- */
+/** @param served the dataset that the sidecar has served so far; null if there is none */
 export function mayServe(served: string | null, offered: string, { identity, isEphemeral }: Report): boolean {
   return (
     served === null ||
@@ -104,7 +97,7 @@ export function startEmptyCommand(name: MemberName): string {
   return `vedette group start-empty ${name}`;
 }
 
-/** The evidence of existing data that is relevant to a founding. Backups are ignored if the group is founded with data. */
+/** Backups are ignored if the group is founded with data. */
 function evidenceIn(reports: readonly Report[]): DataEvidence[] {
   if (reports.some(({ isEphemeral }) => isEphemeral === true)) return [];
   const ignoresFiles = reports.some((report) => report.ignoresFiles === true);

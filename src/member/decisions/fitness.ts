@@ -72,10 +72,7 @@ export function successorOfOutvoted(replicas: readonly ServerFitness[]): MemberN
     .at(0)?.name;
 }
 
-/**
- * The replicas that should replace a master with bad links, the best one first. As in an election, priorities and zones do not protect that
- * master.
- */
+/** The replicas that should replace a master with bad links, best first. As in an election, priorities and zones do not protect it. */
 export function rankSuccessors(
   master: MemberName,
   servers: readonly ServerFitness[],

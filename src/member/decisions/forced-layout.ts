@@ -28,7 +28,7 @@ export function forcedLayout(groupView: GroupView, layout: Layout): Layout | nul
   if (!isShardedLayout(layout) && version6MemberIn(groupView.all) !== undefined) return null;
   const isAbandoned = abandonedMachines(groupView, layout).length > 0;
   const next = isAbandoned ? convergedLayout(groupView, layout, { drained: [], silent: [] }) : layout;
-  // The operator has given up the lost disks, so a member with a new one counts.
+  // The operator has given up the lost disks, so a member with a new disk counts toward the quorum.
   const acceptors = acceptorsOf(next);
   const present = acceptors.filter((name) => groupView.reportOf(name) !== undefined);
   return present.length >= majorityOf(acceptors.length)

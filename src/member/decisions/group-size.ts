@@ -25,13 +25,11 @@ function isNotYetDurable(list: MemberList, group: Group | null): boolean {
   return group?.size.acknowledgements === 0 && sizeOf(list).acknowledgements > 0;
 }
 
-/** The condition of a group that has grown beyond one member, but is not durable yet. */
 export function nonDurableConditions({ list, group }: GroupView): MemberCondition[] {
   const detail = 'It is enabled once all members are running with this member list and this release.';
   return isNotYetDurable(list, group) ? [waiting(NOT_YET_DURABLE, detail)] : [];
 }
 
-/** Describes the guarantees of a group with this member list, for the log. */
 export function describeGuarantees(list: MemberList, group: Group | null): string {
   if (isNotYetDurable(list, group)) return NOT_YET_DURABLE;
   const dataMemberCount = dataMembers(list).length;

@@ -57,10 +57,7 @@ export class GroupView {
     checkInvariants(this);
   }
 
-  /**
-   * Builds the view for a tool that has queried the members, with the member list of the first report and the newest layout. Null before
-   * the group is formed.
-   */
+  /** For tools that have queried the members. Uses the first report's member list and the newest layout. Null before the formation. */
   static of(reports: readonly Report[]): GroupView | null {
     const localMember = reports.find(({ group }) => group !== null);
     const [group] = reports
@@ -83,7 +80,7 @@ export class GroupView {
     return this.reports.get(name);
   }
 
-  /** The shard of a server; undefined for a spare, and for a server that the layout no longer has. */
+  /** Undefined for a spare, and for a server that the layout no longer has. */
   shardOf({ name, shard: id }: Pick<ServerReport, 'name' | 'shard'>): ShardView | undefined {
     if (this.group.layout === null) return this.shards[0];
     return this.shards.find(
@@ -144,7 +141,7 @@ export class GroupView {
     return names.filter((name) => this.reportOf(name) !== undefined).length >= majorityOf(names.length);
   }
 
-  /** The master with which a replica is in sync, or that a witness hears; null if there is none. */
+  /** The master with which a replica is in sync, or that a witness hears. */
   masterReachedBy(server: ServerReport): MemberName | null {
     const { list, sentinel } = this.reportOf(server.name) ?? {};
     if (list?.witnesses.includes(server.name) === true)

@@ -1,4 +1,4 @@
-/** What a member of a cluster waits for, and the states of its layout that only an operator ends. Pure. */
+/** The conditions that a member of a cluster waits for, and the states of its layout that only an operator can resolve. Pure. */
 import {
   hostsOf,
   isShardedLayout,
@@ -50,7 +50,7 @@ export function replacementCondition(groupView: GroupView, layout: ShardedLayout
   const isLost = (name: MemberName): boolean =>
     !list.names.includes(name) && groupView.reportOf(name) === undefined;
   const lost = acceptorsOf(layout).filter(isLost);
-  // A member that the layout has already replaces nobody, so then the others need the new list first.
+  // A member that is already in the layout replaces nobody, so the other members need the new list first.
   const replaced = layout.machines.includes(localMember.name) ? [] : machinesReplacedBy(localMember, layout);
   const isReplaceable = !layout.machines.some(isLost) || (replaced.length > 0 && replaced.every(isLost));
   const shard = shards.find(
@@ -68,7 +68,7 @@ function abandonmentConditions(
   { localMember, list, shards }: GroupView,
   abandoned: readonly MemberName[],
 ): MemberCondition[] {
-  // The same command then promotes the copy that is left.
+  // `accept-loss` at this member also promotes the replica that is left.
   const holder = shards
     .flatMap(({ isWritable, servers }) =>
       isWritable ? [] : (mostCurrentServer(servers.filter(({ hasData }) => hasData)) ?? []),

@@ -33,21 +33,21 @@ import type { Report } from '../model/report.js';
 
 /** A `--cluster` always has this many shards. The Helm chart stops all further ones together, so their members cannot be acceptors. */
 const VOTING_SHARDS = 3;
-/** A round modulo this number is the beginning of its proposer's id, so a member with a new disk repeats no ballot of its former one. */
+/** A round modulo this number is the beginning of its proposer's id, so a member with a new disk repeats no earlier ballot. */
 const ROUND_TAGS = 0x1000000;
 
 type Voter = Pick<Report, 'name' | 'id'>;
 
 export type ConsensusStep =
   | { readonly kind: 'wait' }
-  /** The vote must be on disk before a report has it. */
+  /** The vote must be on disk before it appears in a report. */
   | { readonly kind: 'vote'; readonly vote: LayoutVote }
   | { readonly kind: 'commit'; readonly layout: Layout };
 
 export interface ConsensusFacts {
   readonly self: Voter;
   readonly committed: Layout;
-  /** With this member's own. The others may be outdated. */
+  /** Includes this member's report. The others may be outdated. */
   readonly reports: readonly Pick<Report, 'name' | 'id' | 'layoutVote'>[];
   /** The next version, if this member wants one. */
   readonly proposal: Layout | null;
@@ -72,7 +72,7 @@ export function isLayoutQuorum(layout: Layout, members: readonly Voter[]): boole
 
 /** The layout with the directories that its acceptors report now. Its version stays. */
 export function withVoters<Kind extends Layout>(layout: Kind, reports: readonly Report[]): Kind {
-  // Such a member would store the same version without them.
+  // A member of protocol version 6 would store the same layout version without the voters.
   if (version6MemberIn(reports) !== undefined) return { ...layout, voters: undefined };
   const voters = acceptorsOf(layout).flatMap((name) => {
     const id = reports.find((report) => report.name === name)?.id ?? recordedIdOf(layout, name);
@@ -88,7 +88,7 @@ export function withNewVoters(layout: Layout, reports: readonly Report[]): Layou
   return isComplete ? nextVersion(layout, { voters }) : layout;
 }
 
-/** Such a member does not know the voters of a layout. With `--cluster` it does not vote. */
+/** A member of protocol version 6 does not know the voters of a layout. With `--cluster` it does not vote. */
 export function version6MemberIn(reports: readonly Report[]): MemberName | undefined {
   return reports.find(isVersion6)?.name;
 }

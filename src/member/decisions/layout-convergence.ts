@@ -1,4 +1,4 @@
-/** The steps by which the members approach the goal of the layout, and replace machines. None gives up a copy without evidence. Pure. */
+/** The steps by which the members reach the layout's goal and replace machines. No step drops a replica without evidence. Pure. */
 import {
   isShardedLayout,
   nextVersion,
@@ -22,7 +22,7 @@ const NO_OWNER = '0';
 export interface SustainedConditions {
   /** The shards to remove. */
   readonly drained: readonly Shard[];
-  /** The machines that do not answer. */
+  /** The machines that do not respond. */
   readonly silent: readonly MemberName[];
 }
 
@@ -33,7 +33,7 @@ export function drainingShards(groupView: GroupView, layout: Layout): readonly S
   return names === null ? [] : leavingShards(layout, names);
 }
 
-/** The step that the members take without an operator. It is the same object if there is none. */
+/** The step that the members take without an operator. Returns the same object if there is none. */
 export function convergedLayout(groupView: GroupView, layout: Layout, facts: SustainedConditions): Layout {
   if (isShardedLayout(layout)) return convergedShards(groupView, layout, facts);
   const [names, { all }] = [agreedNamesIn(groupView), groupView];
@@ -109,7 +109,7 @@ function agreedMachines(groupView: GroupView, layout: ShardedLayout): MemberName
   return undrained.length < SHARD_SIZE ? [...names] : undrained;
 }
 
-/** The others need a restart to get the new list, and that is safe only after the replacement. So the list of the new member suffices. */
+/** The other members get the new list by a restart, which is safe only after the replacement. So the new member's list suffices. */
 function machinesOfNewMember(
   groupView: GroupView,
   layout: ShardedLayout,

@@ -22,7 +22,7 @@ import { placeShards } from './placement.js';
 import { describeShard, dataStateOf, undecidedShards } from './slot-recovery-plan.js';
 import type { ShardView } from './shard-view.js';
 
-/** @param reports those of all members */
+/** @param reports the reports of all members */
 export function firstShardedLayout(reports: readonly Report[], shardCount: number): ShardedLayout {
   const machines = reports.map(({ name }) => name);
   const empty = { version: 0, firstOwners: [], shards: [], machines, isChanging: false };
@@ -34,7 +34,7 @@ export function firstShardedLayout(reports: readonly Report[], shardCount: numbe
   return { ...layout, firstOwners, memory, isChanging: false, budgetsFollowLayout: true };
 }
 
-/** The memory of the layout's machines, with the news in these reports. */
+/** The memory of the layout's machines, updated from these reports. */
 export function recordedMemory(layout: ShardedLayout, reports: readonly Report[]): ShardedLayout['memory'] {
   const entries = layout.machines.flatMap((name) => {
     const memory = reports.find((report) => report.name === name)?.memory;
@@ -45,7 +45,6 @@ export function recordedMemory(layout: ShardedLayout, reports: readonly Report[]
   return entries.length === 0 ? undefined : entries;
 }
 
-/** The result of `change-layout`. */
 export function requestedLayout(
   layout: ShardedLayout,
   request: LayoutRequest,
@@ -73,7 +72,7 @@ export function requestedLayout(
       memoryDivisor: Math.min(shard.memoryDivisor, memoryDivisor),
     };
   });
-  // A draining shard stays where it is, unless a machine of it is lost or has left (layout-convergence.ts).
+  // A draining shard stays where it is, unless one of its machines is lost or has left (layout-convergence.ts).
   const draining = layout.shards
     .filter(({ number }) => number > shardCount)
     .map((shard) => ({
@@ -90,7 +89,7 @@ export function requestedLayout(
   });
 }
 
-/** The layout after `change-layout`, or the reason against it. */
+/** The layout after `change-layout`, or the reason for a refusal. */
 export function decideChange(
   groupView: GroupView,
   layout: ShardedLayout,
@@ -124,7 +123,7 @@ export function decidePlacement(
   const isRepeated =
     shardCount === shardCountOf(layout) && added.length === 0 && machines.length === layout.machines.length;
   if (isRepeated && silent.length > 0) return nextVersion(layout, { isChanging: true });
-  // Only its own report has the zone of a machine.
+  // A machine's zone is known only from its own report.
   const needsZones = machines.length > SHARD_SIZE && groupView.all.some(({ zone }) => zone !== '');
   const needed = silent.find((name) => needsZones || added.includes(name));
   if (needed !== undefined) return `${needed} does not answer, so no shard can be placed there`;
@@ -142,7 +141,7 @@ export function finishedLayout(layout: ShardedLayout): ShardedLayout {
   });
 }
 
-/** The layout after `finish-layout`, or the reason against it. No other step lowers a memory limit. */
+/** The layout after `finish-layout`, or the reason for a refusal. No other step lowers a memory limit. */
 export function decideFinish(groupView: GroupView, layout: ShardedLayout): ShardedLayout | string {
   const draining = layout.shards.find(({ isDraining }) => isDraining);
   if (draining !== undefined) return `${shardName(draining)} has not been removed yet`;
@@ -176,8 +175,8 @@ function refusalOfLimit(
 }
 
 /**
- * The layout after `empty-shard`, or the reason against it. The shard gets a new identity and its target machines. So a disk of it
- * that returns is set aside, and neither serves nor is overwritten.
+ * The layout after `empty-shard`, or the reason for a refusal. The shard gets a new identity and its target machines, so an old disk that
+ * returns is set aside, and is neither served nor overwritten.
  */
 export function decideEmptying(
   groupView: GroupView,

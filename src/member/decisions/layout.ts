@@ -18,7 +18,7 @@ export function labelsIn(reports: readonly Report[]): LabelOf {
   return (name) => reports.find((report) => report.name === name)?.shardLabel ?? '';
 }
 
-/** @param reports those of all members, in the order of the list */
+/** @param reports the reports of all members, in the order of the list */
 export function firstLayout(reports: readonly Report[]): Layout {
   const names = reports.map(({ name }) => name);
   const shards = withNewShards([], names, zonesIn(reports), labelsIn(reports));
@@ -26,13 +26,12 @@ export function firstLayout(reports: readonly Report[]): Layout {
   return { version: 1, shards, firstOwners };
 }
 
-/** The first and the last slot of one of the first owners. */
 export function firstSlots(index: number, count: number): [first: number, last: number] {
   const border = (at: number): number => Math.round((SLOT_COUNT * at) / count);
   return [border(index), border(index + 1) - 1];
 }
 
-/** The shards that have to give up their slots for a list of members: those that would lose most of theirs. */
+/** The shards that would lose most of their members with this list, and so have to give up their slots. */
 export function leavingShards({ shards }: Layout, names: readonly MemberName[]): Shard[] {
   const staying = ({ members }: Shard): number => members.filter((name) => names.includes(name)).length;
   const surplus = Math.max(0, shards.length - Math.floor(names.length / SHARD_SIZE));
@@ -63,7 +62,7 @@ export function nextLayout(
   return nextVersion(layout, { shards });
 }
 
-/** Takes the successors out of `free`. */
+/** Removes the successors from `free`. */
 function withSuccessors(
   { members }: Shard,
   names: readonly MemberName[],

@@ -11,10 +11,7 @@ import { HARMFUL_DELAYS_MS, LINK_LATE_MS } from '../timeouts.js';
 
 /** A link is considered faulty from this many stalled probes on. Fewer may come from a single incident. */
 export const CONCLUSIVE_STALLS = 5;
-/**
- * One link is significantly better than another if their delays differ by this factor. It is higher than for other delays, because packet
- * loss is random.
- */
+/** Links differ significantly if their delays differ by this factor. It is higher than for other delays, because loss is random. */
 const SIGNIFICANT_LINK_FACTOR = 8;
 
 const ADVICE = 'Check the interfaces, the firewalls and the MTU on that path.';
@@ -57,10 +54,7 @@ export class LinkHealth {
     return quorum.length >= majorityOf(this.voters.length);
   }
 
-  /**
-   * The condition for one faulty link of this member. It contains no measurement, so that all members report a bad machine with the same
-   * text.
-   */
+  /** The condition contains no measurement, so that all members report a bad machine with the same text. */
   conditionFor(from: MemberName, to: MemberName): MemberCondition | null {
     if (this.faultMs(from, to) === 0) return null;
     const culprit = [to, from]

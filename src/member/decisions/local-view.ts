@@ -16,10 +16,7 @@ export class LocalView {
     readonly shard: ShardView,
   ) {}
 
-  /**
-   * The view from one local server; undefined if the layout does not place its shard on this member, or if the member has not created that
-   * server yet.
-   */
+  /** Undefined if the layout does not place the shard on this member, or if the member has not created that server yet. */
   static of(groupView: GroupView, id?: ShardId): LocalView | undefined {
     const localServer = serverIn(groupView.localMember, id);
     const shard =
@@ -43,7 +40,6 @@ export class LocalView {
     return this.shard.servers.filter(({ name }) => name !== this.localServer.name);
   }
 
-  /** The network within the shard. */
   get links(): LinkHealth {
     return new LinkHealth(this.shard.members, (name) => this.shard.serverOf(name));
   }

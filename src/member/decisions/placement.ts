@@ -90,7 +90,7 @@ function chooseMasters(
   return choices.map((edges, index) => servers[index][edges.findIndex(({ flow }) => flow > 0)]);
 }
 
-/** Adds a vertex for each zone, and returns the zone vertex of each machine. */
+/** Returns the zone vertex of each machine. */
 function addZones(network: FlowNetwork, machines: readonly Machine[]): number[] {
   const vertices = new Map<string, number>();
   return machines.map(({ zone }) => {

@@ -46,7 +46,7 @@ export function mayDiscardCorruptFiles(
   return isPersistent && (keepsVote || names.length > 1);
 }
 
-/** The replica that should succeed a master with a failing disk; null if the master's disk works, or if no replica's does. */
+/** Null if the master's disk works, or if no replica's does. */
 export function successorOfFailingMaster(groupView: GroupView, shard: ShardView): ServerReport | null {
   if (shard.master?.hasFailingDisk !== true) return null;
   const fit = shard

@@ -119,7 +119,7 @@ export class ShardMove {
     return successor;
   }
 
-  /** Nothing changes without a successor. */
+  /** Returns the shard unchanged if there is no successor. */
   private replace(former: MemberName, successor: MemberName | undefined, leaving?: MemberName): NamedShard {
     const { shard } = this;
     if (successor === undefined) return shard;

@@ -40,10 +40,7 @@ function identityOf({ replid }: ServerView, end: number): DatasetIdentity {
   return { label: null, shards: [{ histories, writesEnd: histories.at(0) ?? null, slots: null }] };
 }
 
-/**
- * Whether a directory that was set aside has been kept long enough.
- * @param isGroupSettled the group has been healthy for so long that neither an incident nor a step of the clock causes the deletion
- */
+/** @param isGroupSettled the group has been healthy for so long that neither an incident nor a clock step causes the deletion */
 export function hasExpired(setAsideAtMs: number, nowMs: number, isGroupSettled: boolean): boolean {
   return isGroupSettled && nowMs - setAsideAtMs >= SET_ASIDE_RETENTION_MS;
 }

@@ -61,12 +61,12 @@ export class ShardView {
     return !this.servers.some(({ name }) => this.isInSync(name));
   }
 
-  /** The number of slots of the master; 0 without one. */
+  /** 0 without a master. */
   get slotCount(): number {
     return this.master?.view?.node?.slots ?? 0;
   }
 
-  /** The report of a member's server; undefined if that member is unreachable, or has not created its server yet. */
+  /** Undefined if the member is unreachable, or has not created its server yet. */
   serverOf(name: MemberName): ServerReport | undefined {
     return this.servers.find((server) => server.name === name);
   }
@@ -75,7 +75,7 @@ export class ShardView {
     return this.serverOf(name)?.view ?? null;
   }
 
-  /** The server reports of those named members that are reachable. */
+  /** Unreachable members are left out. */
   serversOf(names: readonly MemberName[]): ServerReport[] {
     return names.flatMap((name) => this.serverOf(name) ?? []);
   }
@@ -91,7 +91,7 @@ export class ShardView {
     return view.isLeading ? this.leader?.name === name : view.term >= (this.leader?.term ?? 0);
   }
 
-  /** The master with which this server is in sync; null unless it is an in-sync replica. */
+  /** Null unless the server is an in-sync replica. */
   masterFollowedBy(name: MemberName): MemberName | null {
     return this.isInSync(name) ? (this.viewOf(name)?.master ?? null) : null;
   }
@@ -102,7 +102,7 @@ export class ShardView {
     return this.isWritable && leader !== null && leader.name !== name && (leader.term > term || term === 0);
   }
 
-  /** Whether a member is a voter; undefined while no master confirms a committed membership record. */
+  /** Undefined while no master confirms a committed membership record. */
   hasVote(name: MemberName): boolean | undefined {
     return this.voters?.includes(name);
   }

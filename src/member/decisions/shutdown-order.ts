@@ -14,7 +14,7 @@ import type { ShardView } from './shard-view.js';
 
 export type StopDecision =
   | { readonly kind: 'wait'; readonly reason: string }
-  /** The member stops if this has been the decision for `afterMs`. */
+  /** The member stops when the decision has been the same for `afterMs`. */
   | { readonly kind: 'stop'; readonly afterMs: number };
 
 /**
@@ -142,8 +142,7 @@ function decisionIn({ names, localMember, others: responding }: Quorum): StopDec
   // A group of fewer than three members can never spare one, so waiting would not help.
   if (localMember.phase !== 'running' || names.length < 3 || areAllStopping)
     return { kind: 'stop', afterMs: 0 };
-  // A member that is not ready, or reaches no peer, helps nobody by waiting. It still waits a little, because on a busy machine that state
-  // may be brief.
+  // A member that is not ready, or reaches no peer, waits only briefly, in case a busy machine has caused that state.
   if (!localMember.isReady || responding.length === 0)
     return { kind: 'stop', afterMs: UNREADY_STOP_DELAY_MS };
 

@@ -39,7 +39,6 @@ export function dataStateOf(groupView: GroupView, shard: ShardView): ShardDataSt
   return isAccountedFor && servers.every(isEmpty) ? 'empty' : 'unknown';
 }
 
-/** Whether the masters account for all slots. */
 export function areAllSlotsServed({ shards }: GroupView): boolean {
   return shards.reduce((sum, { slotCount }) => sum + slotCount, 0) >= SLOT_COUNT;
 }
@@ -60,7 +59,7 @@ export function undecidedShards(groupView: GroupView): ShardView[] {
   return groupView.shards.filter((shard) => ['down', 'unknown'].includes(dataStateOf(groupView, shard)));
 }
 
-/** For the server with the best copy of a shard that takes no writes. A text is the reason against it. */
+/** Plans the recovery at the server with the most current data of a shard that accepts no writes. A string is the reason for a refusal. */
 export function planRecovery(
   groupView: GroupView,
   shard: ShardView,

@@ -116,7 +116,7 @@ export class DetourNetwork implements Network {
           repeat(backoff * (clock.monotonicMs() - startedAtMs), failedSearches + 1);
         if (!isReachable || isFound) return;
         isFound = true;
-        // The server may have been busy or down until now, so the present path gets another chance.
+        // The server may have been busy or down until now, so the current path gets another chance.
         const foundMs = clock.monotonicMs();
         this.probe(currentPath, server, PATH_GRACE_MS + 2 * (foundMs - startedAtMs), (isStillReachable) => {
           if (!isStillReachable) this.switchPath(path, server);

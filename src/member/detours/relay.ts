@@ -15,10 +15,10 @@ interface RelayContext {
   readonly users: InternalUsers;
   readonly schedule: Deadlines;
   acceptsUser(login: UserLogin): boolean;
-  /** The group view; null while the member does not participate in a group. */
+  /** Null while the member does not participate in a group. */
   groupView(): GroupView | null;
   addressOfNode(id: string): HostAndPort | undefined;
-  /** Called when a proxy requests a tunnel, which means that it cannot reach a server directly. */
+  /** A request for a tunnel means that a proxy cannot reach a server directly. */
   onRequested(): void;
 }
 

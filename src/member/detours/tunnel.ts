@@ -23,7 +23,7 @@ export function tunnelHeader({ username, password }: UserLogin, server: HostAndP
   return Buffer.from(`${KEYWORD} ${args.join(' ')}\r\n`, 'latin1');
 }
 
-/** Whether a connection starts with a TUNNEL line. All other requests at the peer port are RESP arrays. */
+/** Apart from the TUNNEL line, all requests at the peer port are RESP arrays. */
 export function beginsTunnel(firstChunk: Buffer): boolean {
   return firstChunk[0] === KEYWORD.charCodeAt(0);
 }
@@ -35,7 +35,6 @@ export interface TunnelOwner {
   onClosed(): void;
 }
 
-/** The handler of the proxy's connection. */
 export class Tunnel implements ConnectionHandler {
   private server: Connection | null = null;
   /** The input before the server is connected; null afterwards. */

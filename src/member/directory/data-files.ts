@@ -9,10 +9,7 @@ const MAX_DEPTH = 2;
 /** Limits the search, because `--dir` may contain many unrelated files. */
 const MAX_ENTRIES = 2000;
 
-/**
- * The paths of the non-empty data files, relative to the directory, the shallowest first.
- * @throws the system's error
- */
+/** The paths of the non-empty data files, relative to the directory, the shallowest first. */
 export function dataFilesIn(disk: Disk, directory: string): string[] {
   const found: string[] = [];
   const queue = disk.listDirectorySync(directory).map((name) => ({ name, path: name, depth: 0 }));

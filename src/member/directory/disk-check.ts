@@ -36,7 +36,6 @@ export function isEntireDiskFailing(disk: Disk, directory: string): boolean {
 export class DiskCheck {
   /** The system's text for the last failure; null while the disk works. */
   problem: string | null = null;
-  /** Whether the last check failed because the directory `member/` does not exist. */
   isDirectoryGone = false;
   private readonly path: string;
   private endedAtMs: number | null = -Infinity;
@@ -52,10 +51,7 @@ export class DiskCheck {
     this.path = join(directory, MEMBER_DIRECTORY, 'check.tmp-0');
   }
 
-  /**
-   * Records a disk error of the server. Each repetition doubles the backoff, because the small test write may succeed where the server's
-   * writes fail.
-   */
+  /** Each repeated disk error of the server doubles the backoff, because the small test write may succeed where the server's fail. */
   recordFailure(problem: string): void {
     const nowMs = this.platform.clock.monotonicMs();
     const isRepeated = nowMs - this.failedAtMs < this.backoffMs + CRASH_WINDOW_MS;

@@ -102,7 +102,7 @@ export class MemberDirectory extends ServerFiles {
    */
   stateProblem: string | null = null;
   readonly statePath: string;
-  /** Caches the dataset's identity, because each report includes it, and its id takes a hash to compute. */
+  /** Cached, because each report includes the identity, and computing its id takes a hash. */
   private cachedIdentity: { readonly state: MemberState; readonly identity: GroupIdentity } | null = null;
 
   /**
@@ -135,12 +135,11 @@ export class MemberDirectory extends ServerFiles {
 
   get keyring(): Keyring {
     const { secret, keyring } = this.state;
-    // The stored keyring is valid only if it matches the secret, because an earlier release changes the secret without updating the
-    // keyring.
+    // The stored keyring is valid only if it matches the secret, because an earlier release changes the secret alone.
     return keyring?.secret === secret ? keyring : firstKeyring(this.platform.hash, secret);
   }
 
-  /** The dataset's identity. Meaningful only when the member has a group. */
+  /** Meaningful only when the member has a group. */
   get identity(): GroupIdentity {
     const { state } = this;
     if (this.cachedIdentity?.state !== state) {
@@ -188,10 +187,7 @@ export class MemberDirectory extends ServerFiles {
     write(true);
   }
 
-  /**
-   * Reads a state file that was corrupt again, and adopts it if it is valid now.
-   * @throws the system's error
-   */
+  /** Reads a corrupt state file again, and adopts it if it is valid now. */
   reloadState(): boolean {
     const state = parseJson(this.textOf(this.statePath) ?? '', stateShape);
     if (state?.format !== FORMAT) return false;
@@ -200,10 +196,7 @@ export class MemberDirectory extends ServerFiles {
     return true;
   }
 
-  /**
-   * Writes the new state if the state file is missing, and returns whether it was.
-   * @throws the system's error
-   */
+  /** Returns whether the state file was missing. */
   replaceMissingState(): boolean {
     if (this.stateProblem === null || this.disk.statusSync(this.statePath) !== null) return false;
     this.disk.replaceFileSync(this.statePath, encode(this.state), PRIVATE_FILE_MODE);
@@ -219,10 +212,7 @@ export class MemberDirectory extends ServerFiles {
     return new ServerFiles(this.disk, { directory: this.directoryOf(shard), config: this.settings.config });
   }
 
-  /**
-   * The non-empty shard directories, including those that the state does not list.
-   * @throws the system's error
-   */
+  /** The non-empty shard directories, including those that the state does not list. */
   get shardDirectories(): string[] {
     const { directory, list } = this.settings;
     if (!isSharded(list)) return [];
@@ -277,7 +267,7 @@ export class MemberDirectory extends ServerFiles {
   }
 }
 
-/** The member name that is stored in a data directory; null for a new or unreadable one. */
+/** Null for a new or unreadable data directory. */
 export function savedName(disk: Disk, directory: string): MemberName | null {
   const path = statePathIn(directory);
   if (!disk.isWritableSync(path)) return null;

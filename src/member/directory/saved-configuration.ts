@@ -38,17 +38,14 @@ export function savedAnnouncement(saved: readonly (readonly string[])[]): Announ
   };
 }
 
-/** The master in a server's saved configuration: null if the server was the master itself, undefined if it did not belong to a member. */
+/** Null if the server was the master itself, and undefined if it did not belong to a member. */
 export function savedMaster(saved: readonly (readonly string[])[]): MemberName | null | undefined {
   if (!saved.some(([first]) => first === 'replica-announce-ip')) return undefined;
   const [, host, port] = saved.find(([first]) => first === 'replicaof') ?? [];
   return host === undefined ? null : nameAt({ host, port: Number(port) }, 'server');
 }
 
-/**
- * The path of the AOF manifest in a server's saved configuration, relative to the data directory; null if the configuration does not have
- * it.
- */
+/** The path of the AOF manifest, relative to the data directory. */
 export function savedManifestFile(saved: readonly (readonly string[])[]): string | null {
   const [aofDirectory, name] = ['appenddirname', 'appendfilename'].map(
     (directive) => saved.find(([first]) => first === directive)?.[1],

@@ -16,10 +16,7 @@ const GROUP_FILE = 'durable-group.json';
 const AOF_FILE_PATTERN = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
 
 export class ServerFiles {
-  /**
-   * The queued writes of each configuration file; the first one is in progress. A restarted component may find a write of its predecessor
-   * there.
-   */
+  /** The queued writes of each configuration file. The first is in progress, and may be from before the component's restart. */
   private readonly configWrites: Record<ComponentKind, (() => void)[]> = { server: [], sentinel: [] };
 
   constructor(
@@ -58,19 +55,17 @@ export class ServerFiles {
     return lines.map((line) => (line.startsWith('#') ? [] : (splitArgs(line) ?? []))).filter(isValidLine);
   }
 
-  /** Changes a file, if it exists. @throws the system's error */
+  /** Does nothing if the file does not exist. */
   rewrite(path: string, change: (text: string) => string): void {
     const text = this.textOf(path);
     if (text !== null)
       this.disk.replaceFileSync(path, Buffer.from(change(text), 'latin1'), PRIVATE_FILE_MODE);
   }
 
-  /** As {@link rewrite}, for the files of {@link voterPaths}. */
   rewriteVotes(change: (text: string) => string): void {
     for (const path of this.voterPaths) new GroupFile(this.disk, path).editSync(change);
   }
 
-  /** @throws the system's error */
   markVotesAsCopied(): void {
     for (const path of this.voterPaths) new GroupFile(this.disk, path).markAsCopiedSync();
   }
@@ -131,7 +126,7 @@ export class ServerFiles {
     return this.has(this.location.config.snapshotFile);
   }
 
-  /** The data files that the server would neither load nor write. @throws the system's error */
+  /** The data files that the server would neither load nor write. */
   get unknownDataFiles(): string[] {
     const { directory, config } = this.location;
     if (this.disk.statusSync(directory) === null) return [];
@@ -150,10 +145,7 @@ export class ServerFiles {
     });
   }
 
-  /**
-   * Moves the files of an AOF without a manifest away, so that the server's first AOF does not overwrite them.
-   * @throws the system's error
-   */
+  /** Moves the files of an AOF without a manifest away, so that the server's first AOF does not overwrite them. */
   setOrphanedAofAside(nowMs: number): void {
     const target = join(this.location.directory, `damaged-${timestampOf(nowMs)}`);
     for (const path of this.orphanedAofPaths) {
@@ -195,7 +187,6 @@ export class ServerFiles {
   }
 }
 
-/** Moves a file, or a directory with its contents. @throws the system's error */
 export function moveTree(disk: Disk, from: string, to: string): void {
   if (disk.statusSync(from)?.isDirectory !== true) return disk.renameSync(from, to);
   disk.makeDirectorySync(to);
@@ -203,12 +194,11 @@ export function moveTree(disk: Disk, from: string, to: string): void {
   disk.removeTreeSync(from);
 }
 
-/** Formats a time for use in a file name. */
 export function timestampOf(nowMs: number): string {
   return new Date(nowMs).toISOString().replace(/[-:]/g, '');
 }
 
-/** The text of a file; null if it does not exist. A file on a bad sector is treated as empty. */
+/** Null if the file does not exist. A file on a bad sector is treated as empty. */
 export function textIn(disk: Disk, path: string): string | null {
   if (disk.statusSync(path) === null) return null;
   try {
@@ -219,10 +209,7 @@ export function textIn(disk: Disk, path: string): string | null {
   }
 }
 
-/**
- * The patterns of the saved lines that a component's next start reuses. They are validated, because a corrupt line would prevent that
- * start.
- */
+/** The saved lines that a component's next start reuses. They are validated, because a corrupt line would prevent that start. */
 const KEPT_LINES: Readonly<Record<string, RegExp>> = {
   replicaof: /^\S+ [\w.:%-]+ \d{1,5}$/,
   'sentinel myid': /^\S+ \S+ [0-9a-f]{40}$/,

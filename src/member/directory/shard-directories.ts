@@ -32,10 +32,7 @@ export class ShardDirectories {
     private readonly log: Logger,
   ) {}
 
-  /**
-   * Moves aside the directory of a removed server, because it may have writes that the group lacks.
-   * @throws the system's error
-   */
+  /** The directory of a removed server is kept, because it may have writes that the group lacks. */
   setAside(shard: ShardId): void {
     const { disk, clock } = this.platform;
     const path = this.memberDirectory.directoryOf(shard);
@@ -49,10 +46,7 @@ export class ShardDirectories {
     );
   }
 
-  /**
-   * Clears a shard's directory for a new server. Existing data are moved aside, because this member has not written them.
-   * @throws the system's error
-   */
+  /** Clears a shard's directory for a new server. Existing data are moved aside, because this member has not written them. */
   clear(shard: ShardId): void {
     const { disk, clock } = this.platform;
     const path = this.memberDirectory.directoryOf(shard);
@@ -63,17 +57,13 @@ export class ShardDirectories {
     this.log.warning(`${path} is not from this group. It was moved to ${target}, ${KEPT_PERMANENTLY_TEXT}`);
   }
 
-  /** @throws the system's error */
   delete(shard: ShardId): void {
     const path = this.memberDirectory.directoryOf(shard);
     this.preservePermanentFiles(path);
     this.platform.disk.removeTreeSync(path);
   }
 
-  /**
-   * Deletes the set-aside directories whose retention has expired, and reports the others.
-   * @throws the system's error
-   */
+  /** Deletes the set-aside directories whose retention has expired, and reports the others. */
   reconcile(isGroupSettled: boolean): MemberCondition[] {
     const { disk, clock } = this.platform;
     const names = (this.names ??= disk

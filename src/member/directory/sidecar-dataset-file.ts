@@ -14,7 +14,6 @@ import { textIn } from './server-files.js';
 const FILE_MODE = 0o644;
 
 export class SidecarDatasetFile {
-  /** @param directory undefined if the sidecar has none */
   constructor(
     private readonly disk: Disk,
     private readonly directory: string | undefined,
@@ -22,7 +21,7 @@ export class SidecarDatasetFile {
     private readonly onFailure: (error: Error) => void,
   ) {}
 
-  /** The stored dataset id; null if the sidecar has not served any dataset. */
+  /** Null if the sidecar has not served any dataset. */
   read(): string | null {
     const texts = this.paths.map((path) => this.attempt(() => textIn(this.disk, path)?.trim()));
     return texts.find((text) => v.is(hex, text)) ?? null;

@@ -24,7 +24,7 @@ export class CapacityProbe {
     private readonly connect: () => ClientConnection,
   ) {}
 
-  /** @param roundTripMs of an ordinary probe */
+  /** @param roundTripMs the round trip of an ordinary probe */
   add(roundTripMs: number): void {
     this.lastRoundTripMs = roundTripMs;
     this.baseRoundTripMs = Math.min(this.baseRoundTripMs, roundTripMs);

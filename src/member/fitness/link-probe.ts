@@ -67,7 +67,7 @@ export class LinkProbe {
     return this.nowMs - this.heardAtMs < 2 * LINK_LATE_MS;
   }
 
-  /** Sends the next probe now, unless one is under way. */
+  /** Does nothing while a probe is in flight. */
   probe(isPadded = true): void {
     if (this.sentAtMs !== null) return;
     this.sentAtMs = this.nowMs;

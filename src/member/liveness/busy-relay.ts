@@ -57,7 +57,7 @@ export class BusyRelay {
     if (this.hasSentLimits) server.ensure('limits', [MEMBER_COMMAND, 'LIMITS', JSON.stringify(limits)]);
   }
 
-  /** Kills an overdue script or function. The server refuses if the script has written. */
+  /** The server refuses to kill a script or function that has written. */
   interruptIf(isOverdue: boolean, server: ServerProcess): void {
     if (isOverdue && !this.hasInterrupted)
       server.sendCommand(['SCRIPT', 'KILL'], (problem) => {

@@ -53,10 +53,7 @@ export class MasterWatch {
     for (const watch of this.watches.values()) watch.close();
   }
 
-  /**
-   * Resets the learned silence limit after a master with a bad link was replaced, because its silences say nothing about a healthy
-   * successor.
-   */
+  /** Resets the learned limit after a master with a bad link was replaced, because its silences say nothing about its successor. */
   private discountBadLink({ links }: LocalView, target: MemberName): void {
     if (target !== this.watched) [this.formerlyWatched, this.watched] = [this.watched, target];
     const former = this.formerlyWatched;
@@ -92,9 +89,7 @@ export class MasterWatch {
   }
 }
 
-/**
- * The member whose machine to watch as the master's; null if this member has no master, or if too few voters would be left to replace it.
- */
+/** The master whose machine to watch; null if this member has no master, or if too few voters would be left to replace it. */
 function masterOf(
   { localServer, groupView: { list, servers } }: LocalView,
   { server, witness }: Controller,

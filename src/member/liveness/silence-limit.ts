@@ -24,16 +24,13 @@ export class SilenceLimit {
     return Math.min(this.maxMs, 10 * Math.floor(limitMs / 10));
   }
 
-  /** Records a round trip. The same measurement may be passed several times. */
+  /** The same measurement may be passed several times. */
   recordRoundTrip(ms: number): void {
     if (ms !== this.roundTripsMs.at(-1))
       this.roundTripsMs = [...this.roundTripsMs, ms].slice(-KEPT_ROUND_TRIPS);
   }
 
-  /**
-   * Records that a machine responded again after being silent for this long. A silence of at least half the learned limit shows that this
-   * limit is still needed.
-   */
+  /** Records a silence that has ended. A silence of at least half the learned limit shows that this limit is still needed. */
   recordSilence(nowMs: number, silentMs: number): void {
     const learnedMs = this.learnedMs(nowMs);
     if (2 * silentMs >= learnedMs)
@@ -44,7 +41,7 @@ export class SilenceLimit {
     this.learned = { ms: 0, atMs: 0 };
   }
 
-  /** The learned limit. It holds for a while, and then halves every minute. */
+  /** The learned limit holds for a while, and then halves every minute. */
   private learnedMs(nowMs: number): number {
     const { ms, atMs } = this.learned;
     return ms / 2 ** (Math.max(0, nowMs - atMs - SILENCE_LIMIT_HOLD_MS) / SILENCE_HALF_LIFE_MS);

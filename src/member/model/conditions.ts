@@ -61,7 +61,6 @@ export interface MemberCondition {
   readonly loss?: DataLoss;
   /** With `--shards`: the name of the shard that the condition concerns. */
   readonly shard?: string;
-  /** Whether this condition keeps the member from starting its server. */
   readonly holdsServerBack?: boolean;
 }
 
@@ -71,7 +70,7 @@ type Refusal = (typeof REFUSALS)[number];
 const names = v.array(memberName);
 
 export const conditionShape: Shape<MemberCondition> = v.object({
-  // A later release may have more kinds.
+  // A later release may add kinds.
   kind: v.fallback(v.picklist(CONDITION_KINDS), 'problem'),
   text: v.string(),
   detail: v.optional(v.string()),
@@ -123,7 +122,7 @@ export function missing(name: MemberName, { kind, reason }: ContactFailure): Mem
   return { kind: 'missing', text: `${name} is missing: ${reason}.`, absent: { name, reason, refuses } };
 }
 
-/** The condition of waiting for a member. A refusal is reported as a problem, because waiting does not resolve it. */
+/** A refusal is reported as a problem, because waiting does not resolve it. */
 export function waitingFor(name: MemberName, failure: ContactFailure): MemberCondition {
   if (failure.kind === 'old-release') return missing(name, failure);
   const { absent } = missing(name, failure);

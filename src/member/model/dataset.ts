@@ -40,14 +40,14 @@ export function datasetIdOf(hash: Hashing, { origin }: Pick<Keyring, 'origin'>):
   return hash.sha256Hex(`${origin} dataset`).slice(0, 40);
 }
 
-/** Merges another member's identity, keeping the latest branch. Returns `current` itself if the other has nothing new. */
+/** Keeps the latest branch. Returns `current` itself if the other identity has nothing new. */
 export function mergedIdentity(current: GroupIdentity, other: GroupIdentity | undefined): GroupIdentity {
   if (other?.label.id !== current.label.id) return current;
   const isLater = compareLabels(other.label, current.label) > 0;
   return withReplaced(isLater ? { ...current, label: other.label } : current, other.replaces);
 }
 
-/** Adds ids to `replaces`, or returns `identity` itself if it has them all. A full list accepts no more, so that merging converges. */
+/** Returns `identity` itself if it has all the ids. A full list accepts no more, so that merging converges. */
 export function withReplaced(identity: GroupIdentity, ids: readonly string[]): GroupIdentity {
   const replaces = [...new Set([...identity.replaces, ...ids])].slice(0, MAX_REPLACED_DATASETS);
   return replaces.length === identity.replaces.length ? identity : { ...identity, replaces };

@@ -41,7 +41,7 @@ export const keyringShape: Shape<Keyring> = v.object({
   needsPasswordProof: v.optional(v.boolean()),
 });
 
-/** Caches the stamps, because each report and request includes one. */
+/** Cached, because each report and request includes a stamp. */
 const stamps = new WeakMap<Keyring, string>();
 
 /** The keyring of a secret that has never changed. */

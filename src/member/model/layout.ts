@@ -27,7 +27,7 @@ export interface ShardId {
 }
 
 export interface NamedShard extends Shard, ShardId {
-  /** The desired members. They replace the present ones, one at a time. */
+  /** The desired members. They replace the current ones, one at a time. */
   readonly target: readonly MemberName[];
   /** A replaced member. Its server runs until the successor is in sync and has its vote. */
   readonly leaving?: MemberName;
@@ -37,7 +37,7 @@ export interface NamedShard extends Shard, ShardId {
   readonly memoryDivisor: number;
 }
 
-/** The layout of `--shards`, and the only statement of what the group is to become. */
+/** The layout of `--shards`. It is the only record of the group's desired state. */
 export interface ShardedLayout extends Layout {
   /** In the order of their numbers. */
   readonly shards: readonly NamedShard[];
@@ -76,7 +76,7 @@ export interface LayoutVote {
   readonly accepted?: { readonly ballot: Ballot; readonly layout: Layout };
 }
 
-/** The group's layout if it runs with `--shards`; otherwise null. */
+/** Null unless the group runs with `--shards`. */
 export function shardedLayoutOf(group: { readonly layout: Layout | null } | null): ShardedLayout | null {
   const layout = group?.layout ?? null;
   return layout !== null && isShardedLayout(layout) ? layout : null;
@@ -100,7 +100,6 @@ export function serverId(memberId: string, shard: ShardId | undefined): string {
   return memberId + fields.map((part) => part.toString(16).padStart(6, '0')).join('');
 }
 
-/** The members that run a server of the shard. */
 export function hostsOf({
   members,
   leaving,
@@ -108,7 +107,6 @@ export function hostsOf({
   return leaving === undefined ? members : [...members, leaving];
 }
 
-/** All members that run a server. */
 export function hostsIn(layout: Layout | null): MemberName[] {
   return [...new Set(layout?.shards.flatMap(hostsOf))];
 }
@@ -122,7 +120,7 @@ export function shardCountOf({ shards }: ShardedLayout): number {
   return shards.filter(({ isDraining }) => isDraining !== true).length;
 }
 
-/** The next version of the layout with this change; the same object if nothing changes. */
+/** Returns the same object if nothing changes. */
 export function nextVersion<Kind extends Layout>(layout: Kind, change: Partial<Kind>): Kind {
   const next = { ...layout, ...change };
   return JSON.stringify(next) === JSON.stringify(layout) ? layout : { ...next, version: layout.version + 1 };

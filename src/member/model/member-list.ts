@@ -51,12 +51,12 @@ export function isSharded({ shardCount }: MemberList): boolean {
   return shardCount !== undefined;
 }
 
-/** The port on which the member's proxy listens. With `--cluster` the node itself has the client port. */
+/** With `--cluster` the node itself has the client port. */
 export function proxyPortOf(list: MemberList): 'clients' | 'proxy' {
   return list.isCluster && !isSharded(list) ? 'proxy' : 'clients';
 }
 
-/** Says which of a member's servers is meant. Within one shard, a member's name identifies its server. */
+/** Selects one of a member's servers. Within one shard, a member's name identifies its server. */
 export interface ServerScope {
   readonly list: Pick<MemberList, 'isCluster'>;
   /** The server's shard; only with `--shards`. */
@@ -69,7 +69,6 @@ export function serverAddress(member: MemberName, scope: ServerScope): HostAndPo
   return { host, port: port + serverPortOffset(scope) };
 }
 
-/** The inverse of {@link serverAddress}. */
 export function memberAt({ host, port }: HostAndPort, scope: ServerScope): MemberName {
   return formatAddress({ host, port: port - serverPortOffset(scope) }) as MemberName;
 }
@@ -84,7 +83,7 @@ function shardPortOffset(shard: number): number {
 
 /**
  * The name by which servers know each other (`durable-name`): with `--shards` the server's address, and otherwise its member's name.
- * @param shard its number, from 1
+ * @param shard the shard's number, starting at 1
  */
 export function serverName(member: MemberName, shard: number | undefined): string {
   if (shard === undefined) return member;
@@ -124,7 +123,6 @@ export function shardNumberAt(
     .find(Number.isInteger);
 }
 
-/** The member that has this address. */
 export function nameAt({ host, port }: HostAndPort, kind: PortKind): MemberName {
   return formatAddress({ host, port: port - PORT_OFFSETS[kind] }) as MemberName;
 }
@@ -142,7 +140,6 @@ export function isMemberName(value: unknown): value is MemberName {
 
 export const memberName = v.custom<MemberName>(isMemberName);
 
-/** @throws ServeError */
 export function parseMemberName(text: string, defaultPort = CLIENT_PORT): MemberName {
   const address = parseAddress(text.trim().toLowerCase(), defaultPort);
   const name = address === null ? null : formatAddress(address);
@@ -158,15 +155,11 @@ export function parseMemberName(text: string, defaultPort = CLIENT_PORT): Member
   );
 }
 
-/**
- * Parses member names that are separated by commas or whitespace.
- * @throws ServeError
- */
+/** The names are separated by commas or whitespace. */
 export function parseMemberNames(text: string, defaultPort = CLIENT_PORT): MemberName[] {
   return text.split(/[\s,]+/).flatMap((word) => (word === '' ? [] : [parseMemberName(word, defaultPort)]));
 }
 
-/** @throws ServeError */
 export function checkedList(
   members: readonly MemberName[],
   witnesses: readonly MemberName[],
@@ -225,7 +218,7 @@ export function dataMembers({ names, witnesses }: MemberList): MemberName[] {
   return names.filter((name) => !witnesses.includes(name));
 }
 
-/** The witness that votes with the servers. Only a group with two data members needs one. */
+/** Only a group with two data members needs a witness's vote. */
 export function votingWitness(list: MemberList): MemberName | null {
   return dataMembers(list).length === 2 ? (list.witnesses.toSorted().at(0) ?? null) : null;
 }

@@ -8,7 +8,7 @@ export interface OverloadReport {
   /** The command that takes most of the time, and its client. Both are empty for a replay. */
   readonly command: string;
   readonly client: string;
-  /** When the overload started, on the wall clock. */
+  /** On the wall clock. */
   readonly sinceMs: number;
 }
 

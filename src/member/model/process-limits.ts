@@ -10,7 +10,6 @@ export interface ProcessLimits {
   readonly proxyBytes: number;
   /** The connection limit of the peer port, where each sidecar may have one connection. */
   readonly peerConnections: number;
-  /** The connection limit of the HTTP port. */
   readonly httpConnections: number;
   readonly sentinelClients: number;
   /** A client's TLS handshake is refused if its file descriptor is this number or higher. */
@@ -32,7 +31,10 @@ const MAX_PROXY_BYTES = 512 * MIB;
 const DEFAULT_MAX_CLIENTS = 10_000;
 const CLIENT_BYTES = 8 * 1024;
 
-/** @param descriptors `ulimit -n` @param memoryBytes the memory of the machine or container */
+/**
+ * @param descriptors `ulimit -n`
+ * @param memoryBytes the memory of the machine or container
+ */
 export function processLimits(descriptors: number, memoryBytes: number): ProcessLimits {
   const peerConnections = Math.min(DEFAULT_MAX_CLIENTS, Math.ceil(descriptors * PORT_SHARE));
   const httpConnections = Math.min(MAX_HTTP_CONNECTIONS, peerConnections);

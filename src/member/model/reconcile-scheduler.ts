@@ -40,7 +40,7 @@ export class ReconcileScheduler implements Deadlines {
     return this.platform.clock.monotonicMs();
   }
 
-  /** Schedules a reconciliation. All events of one event loop turn share it. */
+  /** All events of one event loop turn share one reconciliation. */
   readonly onEvent = (): void => {
     this.resetBackoff();
     if (this.isRequested) return;
@@ -51,7 +51,6 @@ export class ReconcileScheduler implements Deadlines {
     });
   };
 
-  /** Restarts the backoff of the resync. */
   resetBackoff(): void {
     this.eventAtMs = this.monotonicMs();
   }

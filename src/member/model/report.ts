@@ -103,7 +103,7 @@ export const serverViewShape = v.object({
       id: hex,
       /** The number of slots that the node owns. */
       slots: count,
-      /** The slots that its data have. Absent for a replica that is in sync. */
+      /** The slots that the node's data contain. Absent for a replica that is in sync. */
       ranges: v.optional(slotRangesShape),
       /** For a replica that is not in sync: the slots that the cluster bus assigns to its master. */
       assignedRanges: v.optional(slotRangesShape),
@@ -113,7 +113,7 @@ export const serverViewShape = v.object({
   lostMaster: v.optional(v.picklist(['refused', 'silent'])),
   /** The server is an intact voter: it has a vote, and all writes that it has acknowledged. */
   isWholeVoter: flag,
-  // The rest is only shown to Sentinel clients.
+  // The remaining fields are only shown to Sentinel clients.
   runId: v.optional(hex),
   priority: v.optional(count),
   isMasterMachineSilent: flag,
@@ -180,7 +180,7 @@ export interface BackupReport {
 
 /** A member's state regarding the users, settings and secret of its group (access/). */
 const accessShape = v.object({
-  /** The digest of the ledger, which changes when the others have to fetch it. */
+  /** The digest of the ledger. When it changes, the other members have to fetch the ledger. */
   ledger: hex,
   ...appliedLedgerFields,
   isInformed: v.boolean(),
@@ -265,7 +265,7 @@ const healthFields = {
   trouble: v.optional(blockerShape),
   hasFailingDisk: flag,
   hasDamagedFiles: flag,
-  /** All that it waits for or objects to. */
+  /** The conditions that the member or server waits for, and the problems that it reports. */
   typedNotes: v.optional(v.array(conditionShape)),
 };
 
@@ -285,7 +285,7 @@ export const serverReportShape = v.object({
   usedBytes: v.optional(count),
   /** From a server that waits for its group: what `accept-loss` would continue with. */
   dataset: v.optional(v.object({ keyCount: count, lastWriteMs: v.optional(count) })),
-  /** For how long it lets its master's machine be silent. Absent with `--down-after`; such a machine is not watched. */
+  /** How long the server lets its master's machine be silent. Absent with `--down-after`, because the machine is then not watched. */
   silenceLimitMs: v.optional(count),
   /** The last command that has stalled the server. It is reported for some minutes. */
   stall: v.optional(stallShape),
@@ -314,7 +314,7 @@ export const reportShape = v.object({
   agreedNames: v.optional(names),
   /** The name that the directory had, if it was copied or moved. */
   formerName: v.optional(memberName),
-  /** The runs that answer this member under these names. */
+  /** The run id of each process that responds to this member, by member name. */
   reachedRuns: v.array(v.object({ name: memberName, runId: hex })),
   zone: v.string(),
   /** The text of `--machine`. */
@@ -359,11 +359,11 @@ export const reportShape = v.object({
   /** One for each shard on this machine with `--shards`, and otherwise exactly one. */
   servers: v.array(serverReportShape),
   sentinel: v.nullable(sentinelViewShape),
-  /** Absent in the answer to a proxy with the login of an ACL user. */
+  /** Absent in the response to a proxy that has logged in as an ACL user. */
   access: v.optional(accessShape),
   /** The directives that have a value for the whole group. */
   changedSettings: v.array(v.string()),
-  /** The state of the backup; only with `--backup`. */
+  /** Only with `--backup`. */
   backup: v.optional(backupShape),
   /** Changes with the slow log of the member's servers, so that its peers fetch the new entries immediately. */
   slowLogSerial: v.optional(count),
@@ -371,12 +371,12 @@ export const reportShape = v.object({
 });
 export type Report = Shaped<typeof reportShape>;
 
-/** The member's server of this shard. Without `--shards` a member has one server, and a shard has no id. */
+/** Without `--shards` a member has one server, and a shard has no id. */
 export function serverIn(report: Report | undefined, shard?: ShardId): ServerReport | undefined {
   return report?.servers.find((server) => isSameShard(server.shard, shard));
 }
 
-/** The newest layout in these reports; null without `--shards`, and before the formation. */
+/** Null without `--shards`, and before the formation. */
 export function newestLayoutIn(reports: readonly Report[]): ShardedLayout | null {
   const layouts = reports.flatMap(({ group }) => shardedLayoutOf(group) ?? []);
   return layouts.sort((a, b) => b.version - a.version).at(0) ?? null;

@@ -9,7 +9,7 @@ import { stallShape, type Report, type ServerReport } from './report.js';
 
 const slowServerShape = v.object({
   name: memberName,
-  /** The server's node id; only in a cluster. */
+  /** Only in a cluster. */
   nodeId: v.optional(hex),
   /** The command that the server is stuck in. */
   stall: v.optional(stallShape),

@@ -20,11 +20,10 @@ export interface AccessSettings {
   passwords(): readonly string[];
   /** Only for a sidecar proxy: the ACL user to whom `passwords` belong. */
   readonly username?: string;
-  /** Gives the present certificate for each connection; null without TLS. */
+  /** Returns the current certificate for each connection; null without TLS. */
   readonly listenTls: (() => TlsServerSettings) | null;
   /** The limits of descriptors and memory; absent where the operating system sets none. */
   readonly limits?: ProcessLimits;
-  /** `--ephemeral` */
   readonly isEphemeral?: boolean;
   /** Proxy settings that override those derived from the other settings. */
   readonly proxy?: ProxySettings;
@@ -60,7 +59,6 @@ export interface MemberSettings extends AccessSettings {
   readonly isDiscoveryOpen?: boolean;
   /** The credentials for INFO and SLAVEOF at replicas that belong to no member. */
   readonly externalReplicaLogin?: Credentials;
-  /** `--refuse-when-cut-off` */
   readonly refusesWhenCutOff?: boolean;
   readonly downAfterMs: number;
   /** How long one command may run. If absent, a slow command gets no more time than any other unresponsiveness. */

@@ -27,7 +27,7 @@ const PERMISSIONS: Readonly<Record<ComponentKind | 'node', Partial<Record<Intern
   server: {
     observer: `${STATUS_PERMISSIONS} ${LOAD_PERMISSIONS} ${BACKUP_PERMISSIONS}`,
     replica: '+ping +psync +replconf +member',
-    // Nothing logs in with it, but `status` of version 6 reports a replica that lacks a user of its master.
+    // Nothing logs in as this user, but `status` of protocol version 6 reports a replica that lacks a user of its master.
     sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO_CHANNEL_RULE}`,
     proxy: '+ping +role +info +script|load +client|unblock +client|list',
     member:
@@ -95,7 +95,7 @@ export class InternalUsers implements ProxyLogins {
     return isKnown ? [user, this.derive('renewal')] : login;
   }
 
-  /** The credentials of an internal user. `password` is a getter, so it follows rotations of the secret. */
+  /** `password` is a getter, so it follows rotations of the secret. */
   loginOf(user: InternalUser): UserLogin {
     const derive = (): string => this.derive(user);
     return {
@@ -106,12 +106,11 @@ export class InternalUsers implements ProxyLogins {
     };
   }
 
-  /** Checks a password by its digest, which is safe against timing attacks. */
+  /** Compares digests, which is safe against timing attacks. */
   accepts(purpose: InternalUser | 'peer', password: string): boolean {
     return this.acceptedHashes(purpose).includes(this.hash.sha256Hex(password));
   }
 
-  /** The lines of a configuration file that define the users. */
   lines(component: ComponentKind | 'node', clientHashes: readonly string[]): string[] {
     const names = usersOf(component).map((user) => this.loginOf(user).username);
     // `resetchannels` comes first, because with `acl-pubsub-default allchannels` a new user has all channels, and a rule for one channel

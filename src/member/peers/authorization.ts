@@ -8,7 +8,7 @@ import type { PeerRequest } from './protocol.js';
 import { impliedRequestVersion } from './version-6.js';
 
 export interface AuthorizationFacts {
-  /** The id of this member's group; null before it has one. */
+  /** Null before this member has a group. */
   readonly groupId: string | null;
   readonly keyring: Keyring;
   /** The members that this member considers part of the group. */
@@ -21,7 +21,6 @@ export interface AuthorizationFacts {
   /** Whether the sender has presented an accepted group secret, and an accepted client password. */
   readonly hasSecret: boolean;
   readonly hasPassword: boolean;
-  /** The sender has presented the credentials of an ACL user. */
   readonly isGroupUser?: boolean;
   /** The sender's keyring is this member's. */
   readonly hasKeyring: boolean;

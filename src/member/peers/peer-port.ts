@@ -25,10 +25,7 @@ import { MachineHeartbeat } from './machine-heartbeat.js';
 import { toVersion6, VERSION_6_ANSWER_FIELDS } from './version-6.js';
 
 const MAX_REQUEST_BYTES = 16 * 1024;
-/**
- * A peer may send a few commands while a large update is still on its way to it. A peer that sends more than this is not reading its
- * replies.
- */
+/** A peer may send a few commands while a large update is on its way to it. A peer that sends more is not reading its replies. */
 const MAX_CROSSING_COMMANDS = 4;
 
 /** The connection of a server that requests a witness's vote. */

@@ -34,7 +34,7 @@ import {
 export interface PeersOwner {
   /** The local member's run id. A member also connects to its own name, to detect a clone, but needs no updates from itself. */
   readonly localRunId?: string;
-  /** The topic to subscribe to. Default: `report`. */
+  /** Default: `report`. */
   readonly topic?: Topic;
   request(receiver: MemberName): PeerRequest;
   /** Preprocesses each response from the expected member, and returns the response to keep. */
@@ -54,7 +54,7 @@ export class PeerStream {
   /** The member's wall clock minus the local monotonic clock, so that a step of the local wall clock shows immediately. */
   clockBaseMs: number | null = null;
   private connection: ClientConnection | null = null;
-  /** False before the first answer on a connection. */
+  /** False before the first response on a connection. */
   private isStreaming = false;
   private stamp = '';
   private incomingStamp = '';
@@ -76,7 +76,7 @@ export class PeerStream {
     this.retry = platform.timers.after(0, () => this.send('request'));
   }
 
-  /** The member's run id; empty unless it is reachable. */
+  /** Empty unless the member is reachable. */
   get runId(): string {
     return this.report?.runId ?? '';
   }
@@ -298,7 +298,7 @@ export class PeerStream {
   }
 }
 
-/** Compares two contacts except for their reports, which are compared by their stamps. */
+/** Ignores the reports, which are compared by their stamps. */
 function isSameContact(a: Contact, b: Contact): boolean {
   if (a.round !== b.round || a.kind !== b.kind) return false;
   if (a.kind !== 'answered' || b.kind !== 'answered') return true;

@@ -34,7 +34,7 @@ export class Peers {
     return this.streams.get(name)?.runId ?? '';
   }
 
-  /** The monotonic time of a member's last response; null unless it is reachable. */
+  /** On the monotonic clock; null unless the member is reachable. */
   lastResponseAtMs(name: MemberName): number | null {
     return this.responding(name)?.lastResponseAtMs ?? null;
   }

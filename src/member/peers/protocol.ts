@@ -68,7 +68,7 @@ export interface FileLogins {
 }
 
 export interface PeerRequest extends PasswordLogin {
-  /** Set by {@link commandOf}, and absent in version 6. The answer has the receiver's version in its report. */
+  /** Set by {@link commandOf}, and absent in version 6. The response has the receiver's version in its report. */
   readonly protocol?: number;
   /** Proves that the sender has the group's secret. Null before the sender has joined a group. */
   readonly groupToken: string | null;
@@ -174,7 +174,6 @@ export const requestShape: Shape<PeerRequest> = v.object({
   wantsPulse: v.optional(v.boolean()),
 });
 
-/** A response in its wire format. */
 export type WireResponse = Omit<PeerResponse, 'report'> & {
   readonly report: Report | Version6Report | number;
 };
@@ -236,7 +235,6 @@ export function parsePong(reply: Reply): Pong | null {
   );
 }
 
-/** A member has answered with an unsupported protocol version. */
 export class UnsupportedVersionError extends Error {
   override readonly name = 'UnsupportedVersionError';
 
@@ -248,7 +246,7 @@ export class UnsupportedVersionError extends Error {
   }
 }
 
-/** The fields that tell the version of any release's answer. */
+/** The fields that identify the version of any release's response. */
 const versionShape = v.object({
   report: v.object({ runId: hex, protocol: v.optional(count), memory: v.optional(v.unknown()) }),
 });

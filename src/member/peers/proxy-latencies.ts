@@ -11,7 +11,7 @@ export function latenciesOf(id: string, proxy: Proxy | null): ProxyLatencyTracke
 }
 
 export class ProxyLatencies {
-  /** The latency histogram of each sidecar, the most recently updated last. */
+  /** The most recently updated histogram comes last. */
   private readonly histograms = new Map<
     string,
     { readonly counts: readonly number[]; readonly atMs: number }

@@ -47,7 +47,7 @@ type Rename = (name: MemberName) => MemberName;
 const SERVER_KEYS = Object.keys(wireServerFields).filter((key) => key !== 'server');
 const SERVER_ONLY_KEYS = Object.keys(wireServerFields).filter((key) => !(key in reportShape.entries));
 
-/** Version 6 polls a member whose answer lacks this. */
+/** Version 6 polls a member whose response lacks these fields. */
 export const VERSION_6_ANSWER_FIELDS = { streams: true };
 
 /**
@@ -61,14 +61,13 @@ export function impliedRequestVersion(
   return impliedVersion(sender === null || (subscribes !== undefined && !isRefusedRun));
 }
 
-/** The version of a report that names none. */
 export function impliedReportVersion({ memory }: { readonly memory?: unknown }): number {
   return impliedVersion(memory !== undefined);
 }
 
 export function toVersion6(report: Report): Version6Report {
   const { protocol: _protocol, servers, ...fields } = report;
-  // Version 6 refuses a report without these two.
+  // Version 6 refuses a report without `notes` and `hasObserverUser`.
   const member = { notes: noteTextsOf(report), hasObserverUser: true, ...fields };
   if (!isSharded(report.list)) {
     const { view, shard: _shard, appliedLedger: _ledger, isInDoubt: _isInDoubt, ...server } = servers[0];

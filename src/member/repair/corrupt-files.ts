@@ -75,7 +75,6 @@ export class CorruptFiles {
   /**
    * Moves the data and the corrupt files into a new directory, and returns its path. The corrupt files go last, so that a member which dies
    * in between detects the corruption again.
-   * @throws the system's error
    */
   setAside({ paths }: Corruption): string {
     const { disk, clock } = this.platform;
@@ -109,7 +108,7 @@ export class CorruptFiles {
     return join(this.settings.directory, this.settings.config.manifestFile);
   }
 
-  /** Finds an AOF under the name of an earlier `--config`. A server would ignore it, and start empty. */
+  /** A server would ignore an AOF under the name of an earlier `--config`, and start empty. */
   private findAofByFormerName(): Corruption | null {
     const { files, settings, manifestPath } = this;
     const former = files.hasAof ? null : savedManifestFile(files.savedConfig('server'));
@@ -125,7 +124,7 @@ export class CorruptFiles {
     };
   }
 
-  /** Finds an AOF without a manifest. A server would start empty, and overwrite its files. */
+  /** Without the manifest a server would start empty, and overwrite the AOF's files. */
   private findAofWithoutManifest(): Corruption | null {
     const { files, manifestPath } = this;
     const { disk } = this.platform;
@@ -138,7 +137,7 @@ export class CorruptFiles {
     return { paths: [], problem: `${manifestPath} is missing`, repair: MANIFEST_REPAIR };
   }
 
-  /** Finds a manifest that is truncated after its base file. It is still valid, so a server would start without the later writes. */
+  /** A manifest that is truncated after its base file is still valid, so a server would start without the later writes. */
   private findTruncatedManifest(): Corruption | null {
     const { manifestPath } = this;
     const read = this.read(manifestPath);
@@ -197,7 +196,7 @@ export class CorruptFiles {
     }
   }
 
-  /** The file's text, or the read error; null if the file does not exist. */
+  /** Null if the file does not exist. */
   private read(path: string): { readonly text: string } | { readonly problem: string } | null {
     const { disk } = this.platform;
     try {

@@ -36,10 +36,7 @@ export class ForeignFiles {
     private readonly onChange: () => void,
   ) {}
 
-  /**
-   * Whether no foreign data file prevents the server's start. Also false while a file is being read.
-   * @throws the system's error
-   */
+  /** Whether no foreign data file prevents the server's start. Also false while a file is being read. */
   allowsStart(memberId: string): boolean {
     const { disk, hash } = this.platform;
     const { directory, config } = this.settings;

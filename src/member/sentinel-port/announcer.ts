@@ -74,7 +74,7 @@ export class Announcer {
     const known = [next, ...others];
     if (leader !== null && !isSameAnnouncement(announcementAbove(known, leader), next))
       this.prove(leader.name, known);
-    // The announcement takes effect before it is saved, because after a restart the servers and the other members report the same master.
+    // The announcement takes effect before it is saved, because after a restart the servers and peers report the same master.
     if (!this.isSaved && this.nextWrite === null) this.write([]);
   }
 

@@ -18,7 +18,7 @@ export interface SentinelPortContext extends ComponentContext {
   lastResponseAtMs(name: MemberName): number | null;
 }
 
-/** Connects to a server as an internal user. The caller closes the connection after its request. */
+/** The caller closes the connection after its request. */
 export function connectAs(
   { machine, users }: SentinelPortContext,
   user: InternalUser,

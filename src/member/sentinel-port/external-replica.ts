@@ -66,7 +66,7 @@ export class ExternalReplica {
     this.probeNow();
   }
 
-  /** Points the replica at a master. Its clients stay connected, because it remains a replica. */
+  /** The replica's clients stay connected, because it remains a replica. */
   follow({ host, port }: HostAndPort): void {
     const connection = this.connection.open();
     this.repointedAtMs = this.nowMs;

@@ -34,7 +34,6 @@ export class ExternalReplicas {
     return this.all.map(({ address, aliases }) => ({ aliases: [...aliases], ...address }));
   }
 
-  /** The member whose server this replica is configured to follow. */
   memberFollowedBy({ source, aliases }: ExternalReplica): MemberName | undefined {
     if (source === null) return undefined;
     const address = formatAddress(source);
@@ -65,7 +64,7 @@ export class ExternalReplicas {
     this.forgetAbsent(forgetAfterMs);
   }
 
-  /** Forgets the matching replicas, and returns their number. A replica that is connected to the master is discovered again. */
+  /** Returns the number of forgotten replicas. A replica that is connected to the master is discovered again. */
   forget(matches: (address: HostAndPort) => boolean): number {
     const forgotten = this.all.filter(({ address }) => matches(address));
     for (const replica of forgotten) this.remove(replica);

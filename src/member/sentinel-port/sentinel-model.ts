@@ -174,7 +174,7 @@ export class SentinelModel {
     pendingSwitch?.publish();
   }
 
-  /** Updates the instances' response times. It is also called before each description, because an unchanged response triggers no update. */
+  /** Also called before each description, because an unchanged response triggers no update. */
   refreshResponseTimes(): void {
     for (const instance of [...this.servers.values(), ...this.sentinels.values()])
       if (instance.silentSinceMs === null)

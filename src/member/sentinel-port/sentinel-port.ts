@@ -42,7 +42,6 @@ const ID_LENGTH = 40;
 export class SentinelPort {
   /** The settings that SENTINEL SET changes. */
   readonly settings: MasterSettings;
-  /** Whether the port was closed, by its member or by SHUTDOWN. */
   isClosed = false;
   private readonly server: Server;
   private readonly group: SentinelModel;
@@ -167,9 +166,7 @@ export class SentinelPort {
     this.server.close();
   }
 
-  /**
-   * A member's sentinel id. One is derived from its name if it has not reported any, because clients distinguish sentinels by their ids.
-   */
+  /** An id is derived from the name of a member that has reported none, because clients distinguish sentinels by their ids. */
   private idOf(name: MemberName): string {
     return (
       this.group.groupView.reportOf(name)?.sentinel?.id ??

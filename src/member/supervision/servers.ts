@@ -49,7 +49,7 @@ export abstract class Servers {
   /** True from the member's admission until its components have stopped. */
   haveStarted = false;
   isReady = false;
-  /** The member's proxy; null for a witness. */
+  /** Null for a witness. */
   proxy: Proxy | null = null;
   /** The keyring whose passwords the servers have. */
   appliedKeyring: Keyring | null = null;
@@ -74,7 +74,6 @@ export abstract class Servers {
   /** @param isRunning the member has neither retired nor started to shut down */
   abstract describe(isRunning: boolean): ServersReport;
 
-  /** Runs the supervisors. @throws the system's error */
   protected abstract supervise(groupView: GroupView): {
     isReady: boolean;
     conditions: readonly MemberCondition[];
@@ -108,7 +107,6 @@ export abstract class Servers {
     return counters.join();
   }
 
-  /** Whether some, or all, of the servers are doing their job in the group. */
   areServing(which: 'some' | 'every'): boolean {
     return this.supervisors[which](({ reconcileResult }) => reconcileResult?.isServing === true);
   }
@@ -136,7 +134,6 @@ export abstract class Servers {
     notifySlowServers(this.proxy, slowServersIn(all));
   }
 
-  /** @throws the system's error */
   reconcile(groupView: GroupView): readonly MemberCondition[] {
     const { layout } = groupView.group;
     if (layout !== null) this.layouts?.reconcile(groupView, layout);

@@ -118,7 +118,6 @@ export class ShardServer implements NodePlacement {
     return [];
   }
 
-  /** @throws the system's error */
   supervise(local: LocalView, { memoryDivisor, isDraining }: NamedShard): void {
     const { supervisor } = this;
     const { context } = supervisor;

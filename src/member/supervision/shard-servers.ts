@@ -160,11 +160,7 @@ export class ShardServers extends Servers {
         this.servers.set(number, new ShardServer(this.shared, { number, since }));
   }
 
-  /**
-   * Adds and removes servers according to the layout. `member.json` lists a shard from before its directory is created until after it is
-   * gone.
-   * @throws the system's error
-   */
+  /** `member.json` lists a shard from before its directory is created until after that directory is gone. */
   private followLayout(groupView: GroupView, layout: ShardedLayout): void {
     const { memberDirectory, settings } = this.context;
     const { shards = [], formerName } = memberDirectory.state;
@@ -219,10 +215,7 @@ export class ShardServers extends Servers {
     supervisor.stop(deleteNext);
   }
 
-  /**
-   * Turns a file system error into a condition, so that an unusable directory stops only its own shard. The next reconciliation tries
-   * again.
-   */
+  /** An unusable directory becomes a condition, and so stops only its own shard. The next reconciliation tries again. */
   private catchingDirectoryErrors(work: () => MemberCondition[]): MemberCondition[] {
     try {
       return work();

@@ -44,7 +44,6 @@ export interface SupervisorContext extends Omit<
 export class Supervisor {
   /** Null while the member does not participate in its group. */
   controller: Controller | null = null;
-  /** The result of the last reconciliation. */
   reconcileResult: ReconcileResult | null = null;
   readonly context: ControllerContext;
   readonly access: ServerAccessSync;
@@ -89,7 +88,7 @@ export class Supervisor {
     this.masterChangeLogger = new MasterChangeLogger(this.context);
   }
 
-  /** The server's shard; undefined without `--shards`. */
+  /** Undefined without `--shards`. */
   get shard(): ShardId | undefined {
     return this.context.settings.shard;
   }
@@ -188,7 +187,7 @@ export class Supervisor {
     });
   }
 
-  /** Stops the server. A master switches over first. */
+  /** A master switches over first. */
   stop(callback: () => void): void {
     this.readiness.isReady = false;
     this.reconcileResult = null;

@@ -17,10 +17,7 @@ export interface BackupLocation extends Storage {
   readonly decryptor?: Cipher;
 }
 
-/**
- * Opens a location without accessing the storage.
- * @throws BackupError
- */
+/** Does not access the storage. */
 export function openLocation(
   platform: StoragePlatform,
   text: string,

@@ -9,9 +9,8 @@ const PUBLIC_KEY = /^age1([02-9ac-hj-np-z]{58}|pq1[02-9ac-hj-np-z]+)$/;
 const PRIVATE_KEY = /AGE-SECRET-KEY-/i;
 
 /**
- * Parses public keys. It checks only their format, and so loads no library.
+ * Checks only the keys' format, and so loads no library.
  * @param text keys or key files, separated by commas
- * @throws BackupError
  */
 export function publicKeysIn(platform: Platform, text: string): string[] {
   const check = (key: string, name: string): string => {
@@ -34,7 +33,7 @@ export function publicKeysIn(platform: Platform, text: string): string[] {
   return [...new Set(keys)].sort();
 }
 
-/** @param text as for {@link publicKeysIn} @throws BackupError */
+/** @param text as for {@link publicKeysIn} */
 export async function withPublicKeys(
   platform: StoragePlatform,
   location: BackupLocation,
@@ -47,7 +46,6 @@ export async function withPublicKeys(
   };
 }
 
-/** @throws BackupError */
 export async function withPrivateKeys(
   platform: StoragePlatform,
   location: BackupLocation,

@@ -48,7 +48,6 @@ export interface Claim {
 
 type SourceRecord = Pick<Stage, 'lastMs' | 'last' | 'manifest' | 'masters'>;
 
-/** The `origin` that a manifest records about its source. */
 export function originOf(
   masters: Masters,
   states: readonly ServerState[],
@@ -117,7 +116,7 @@ export async function claimLocation(
   const isAtFormerAddress = traces.some(({ manifest }) =>
     manifest.origin?.addresses.some((address) => addresses.includes(address)),
   );
-  // Without a dataset label a clone looks like a promoted replica, until its original shows up.
+  // Without a dataset label a clone looks like a promoted replica, until its original appears.
   const mayBeFailover = isAtFormerAddress && (follows || masters.description.kind !== 'server');
   const mayBeCopy = ownTrace !== undefined && isSameGroup(identity, ownTrace.last) === null && !mayBeFailover;
   for (const trace of [

@@ -9,7 +9,7 @@ export interface SlotClaim {
 
 export const NO_OWNER = -1;
 
-/** For each slot the index of the master that claims it. Of two claims that with the greater epoch counts. */
+/** For each slot, the index of the master that claims it. Of two claims, the one with the higher epoch wins. */
 export function ownersOf(masters: readonly SlotClaim[]): Int16Array {
   const owners = new Int16Array(SLOT_COUNT).fill(NO_OWNER);
   const byEpoch = [...masters.entries()].sort(([, a], [, b]) => a.myself.configEpoch - b.myself.configEpoch);
@@ -54,7 +54,6 @@ export function targetOf(masters: readonly SlotClaim[], owner: NodeView, slot: n
     : masters.findIndex(({ myself }) => myself.id !== owner.id && myself.importing.has(slot));
 }
 
-/** The slots of ranges as backups store them. */
 export function slotSetOf(ranges: readonly (readonly [first: number, last: number])[]): SlotSet {
   return SlotSet.ofRanges(ranges.map(([first, last]) => ({ first, last })));
 }

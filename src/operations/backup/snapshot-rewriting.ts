@@ -9,7 +9,6 @@ export interface Rewriting {
   onEntry(entry: RawEntry, writer: RawWriter): void;
   /** Data of a module that belong to no key are left out. */
   onModuleAux(moduleName: string): void;
-  /** The aux field to keep. */
   readonly keptField?: string;
 }
 

@@ -40,13 +40,12 @@ export interface CheckOptions {
 
 export interface CheckConsole {
   readonly print: (text: string) => void;
-  /** Asks the user whether to go on. */
+  /** Asks the user whether to continue. */
   readonly confirm: (prompt: string) => Promise<boolean>;
 }
 
 type Verdict = 'ok' | 'empty' | 'truncated' | 'truncated to timestamp';
 
-/** The result of reading one file. */
 interface Findings {
   /** The length of the valid part, which ends outside a transaction. */
   readonly validBytes: number;
@@ -316,7 +315,6 @@ function manifestPathOf(incrementPath: string): string {
 
 const BAD_PREAMBLE = 'RDB preamble of AOF file is not sane, aborting.';
 
-/** Reads the commands of one file and finds the end of the valid part. */
 class CommandScan {
   validBytes: number;
   problem: { readonly offset: number; readonly reason: string } | null = null;
@@ -371,7 +369,7 @@ class CommandScan {
     }
   }
 
-  /** Handles the end of the file: it may be inside a command or a transaction. */
+  /** The file may end inside a command or a transaction. */
   end(): void {
     if (this.isOver) return;
     const { reader } = this;

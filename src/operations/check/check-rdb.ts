@@ -58,12 +58,12 @@ export class RdbCheck implements RdbSink {
     return this.reader.takeRest();
   }
 
-  /** Checks the next block. Returns false, after printing the error, if the snapshot is corrupt. */
+  /** Returns false, after printing the error, if the snapshot is corrupt. */
   push(block: Buffer): boolean {
     return this.attempt(() => this.reader.push(block));
   }
 
-  /** Handles the end of the file. Returns false, after printing the error, if the snapshot is not complete. */
+  /** Returns false, after printing the error, if the snapshot is incomplete. */
   end(): boolean {
     return this.isOver || this.attempt(() => this.reader.end());
   }

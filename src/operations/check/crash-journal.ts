@@ -15,7 +15,10 @@ import { LOCK_FILE } from '../../instance/launch/member-files.js';
 
 type Outcome = Promise<Error | null>;
 
-/** Resolves to whether the operator agrees to the removal of the journal. @param isLoss the AOF may lack some of its writes */
+/**
+ * Resolves to whether the operator agrees to the removal of the journal.
+ * @param isLoss the AOF may lack some of its writes
+ */
 export type Consent = (reason: string, isLoss: boolean) => Promise<boolean>;
 
 const NO_LOCK =

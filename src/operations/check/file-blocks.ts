@@ -3,7 +3,6 @@ import type { Disk, FileHandle } from '../../base/platform/platform.js';
 
 const BLOCK_BYTES = 256 * 1024;
 
-/** The blocks of a file from its beginning to its end. @throws the error of the system */
 export async function* fileBlocks(disk: Disk, path: string): AsyncGenerator<Buffer, void> {
   const handle = await openToRead(disk, path);
   try {
@@ -19,7 +18,7 @@ export async function* fileBlocks(disk: Disk, path: string): AsyncGenerator<Buff
   }
 }
 
-/** Truncates a file and waits until the change is durable. @throws the error of the system */
+/** Resolves when the truncation is durable. */
 export function truncateFile(disk: Disk, path: string, sizeBytes: number): Promise<void> {
   return new Promise((resolve, reject) => {
     disk.open(path, 'append', (openError, handle) => {

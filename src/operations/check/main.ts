@@ -4,7 +4,6 @@ import { createNodePlatform } from '../../base/platform/node/index.js';
 import { createNodeTerminal } from '../../base/platform/node/terminal.js';
 import { runCheckAof, runCheckRdb } from './program.js';
 
-/** Runs a checker with this process's arguments and ends the process. */
 export async function main(format: 'rdb' | 'aof'): Promise<void> {
   const platform = createNodePlatform();
   const run = format === 'rdb' ? runCheckRdb : runCheckAof;

@@ -13,7 +13,7 @@ const RDB_USAGE = 'Usage: vedette-check-rdb <rdb-file-name>\n';
 const AOF_USAGE =
   'Usage: vedette-check-aof [--fix|--accept-edits|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n';
 
-/** Checks the snapshot file that the command line names. Resolves to the exit status. */
+/** Resolves to the exit status. */
 export async function runCheckRdb(
   platform: Platform,
   terminal: Terminal,
@@ -45,7 +45,7 @@ export async function runCheckRdb(
   return check.end() ? 0 : 1;
 }
 
-/** Checks the append-only log, or the single file, that the command line names. Resolves to the exit status. */
+/** Resolves to the exit status. */
 export async function runCheckAof(
   platform: Platform,
   terminal: Terminal,
@@ -77,7 +77,7 @@ export async function runCheckAof(
   }
 }
 
-/** Asks a question. Resolves to true if the next line of standard input begins with a y. */
+/** Resolves to true if the next line of standard input begins with a y. */
 function confirm(terminal: Terminal, prompt: string): Promise<boolean> {
   if (!terminal.isInputTerminal) terminal.write(prompt);
   const lines = terminal.openLines({ history: [], complete: () => [], isRemembered: () => false });
@@ -89,7 +89,7 @@ function confirm(terminal: Terminal, prompt: string): Promise<boolean> {
   });
 }
 
-/** Reads the command line. Returns the request, or the text to print if the command line is wrong. */
+/** Returns the text to print if the command line is invalid. */
 function readRequest(args: readonly string[]): { path: string; options: CheckOptions } | string {
   const [first = '', second = '', third = ''] = args;
   if (args.length === 1) return { path: first, options: { fix: false, toTimestamp: null } };

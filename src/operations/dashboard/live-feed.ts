@@ -16,7 +16,7 @@ export interface FeedListener {
    * @param reason a sentence
    */
   stale(reason: string): void;
-  /** Called when the login is refused, which ends the feed. */
+  /** A refused login ends the feed. */
   loginRefused(): void;
 }
 

@@ -32,7 +32,6 @@ export interface CheckOptions {
   readonly replacesCopy?: boolean;
 }
 
-/** @throws MigrationError */
 export async function check(context: MigrationContext, options: CheckOptions): Promise<CheckReport> {
   const facts = await retrying(context, () => readFacts(context, options.sampleSize));
   const { shards, keyCount } = facts.target.state;

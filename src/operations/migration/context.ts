@@ -25,7 +25,7 @@ export interface MigrationContext extends TargetContext {
   readonly source: MigrationSide;
 }
 
-/** Repeats work that a failover has interrupted, until `waitMs` after its first failure. @throws MigrationError */
+/** Repeats work that a failover has interrupted, until `waitMs` after its first failure. */
 export async function retrying<Result>(
   { platform: { clock, timers }, waitMs }: Pick<TargetContext, 'platform' | 'waitMs'>,
   work: () => Promise<Result>,

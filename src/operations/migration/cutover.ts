@@ -81,7 +81,6 @@ export class Cutover {
     this.operation = context.platform.random.hex(ID_LENGTH);
   }
 
-  /** @throws MigrationError */
   async run(): Promise<CutoverResult> {
     const { context } = this;
     try {

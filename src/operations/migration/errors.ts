@@ -25,7 +25,7 @@ export class MigrationError extends Error {
 const DENIAL = /\b(NOPERM|NOAUTH|WRONGPASS|unknown command)\b/;
 const TRANSIENT_REPLY = /\b(BUSY|OVERLOADED) /;
 
-/** Translates the errors of the shared backup code. Any other error is a bug, and is thrown on. */
+/** Translates the errors of the shared backup code. Any other error is a bug, and is rethrown. */
 export function asMigrationError(error: unknown): MigrationError {
   if (error instanceof MigrationError) return error;
   if (!(error instanceof BackupError || error instanceof RestoreError)) throw error;

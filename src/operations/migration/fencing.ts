@@ -101,7 +101,7 @@ export function expectOneMaster({ servers }: Inventory): void {
   }
 }
 
-/** Saves the present configuration, to find out before writes pause whether the fence could be saved. */
+/** Saves the current configuration, to find out before writes pause whether the fence could be saved. */
 export async function expectStrongFence({ source }: MigrationContext, inventory: Inventory): Promise<void> {
   const { servers } = inventory;
   const failures = await sendToEach(source.servers, servers, saveCommands);
@@ -173,7 +173,7 @@ export async function setFence(
   };
 }
 
-/** Fences reads. Resolves to the servers that do not allow it. */
+/** Resolves to the servers that do not allow their reads to be fenced. */
 async function fenceReads(source: MigrationSide, servers: readonly SourceServer[]): Promise<SourceServer[]> {
   let fenced = servers.filter(({ users }) => users !== null);
   for (const commandsFor of [saveUsers, restrictUsers]) {
@@ -195,7 +195,7 @@ export async function removeFence(context: MigrationContext, state: TargetState)
     if (!all.some((server) => server.name === name || server.isManaged)) warnOfFence(context, name, former);
 }
 
-/** Removes the fence. Writes are enabled last, so that a partly fenced server still counts as fenced. */
+/** Writes are enabled last, so that a partly fenced server still counts as fenced. */
 export async function unfence(
   context: Pick<MigrationContext, 'source' | 'onEvent'>,
   servers: readonly SourceServer[],

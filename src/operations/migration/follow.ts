@@ -59,7 +59,6 @@ export class MigrationFollower {
     this.mayCopy = mayCopy;
   }
 
-  /** @throws MigrationError */
   async run(signal: AbortSignal): Promise<FollowEnd> {
     const { platform, target } = this.context;
     while (!signal.aborted) {
@@ -249,10 +248,7 @@ export class MigrationFollower {
     }
   }
 
-  /**
-   * Records the source's replicas, because a cutover must also know one that has disconnected meanwhile. After a failure the next poll
-   * tries again.
-   */
+  /** A cutover must also know a replica that has disconnected meanwhile. After a failure the next poll tries again. */
   private async recordReplicas(state: TargetState, shards: Shards): Promise<void> {
     const changes = new SourceIdentity(this.context.source, state).withNewReplicas(shards);
     if (changes !== null)
@@ -289,7 +285,7 @@ export class MigrationFollower {
   }
 }
 
-/** Whether a server is shutting down. A stock master delays that for a link that acknowledges nothing. */
+/** A stock master delays its shutdown for a link that acknowledges nothing. */
 function isShuttingDown({ info }: ServerState): boolean {
   return info.has('shutdown_in_milliseconds');
 }

@@ -113,7 +113,6 @@ export class MigrationSide {
     return counts.reduce((sum, { total }) => sum + total, 0);
   }
 
-  /** Runs a function with a pipeline to each master. */
   async withLinks<Result>(
     masters: readonly Pick<ServerState, 'address'>[],
     use: (links: readonly TargetLink[]) => Promise<Result>,

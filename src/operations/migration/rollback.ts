@@ -68,7 +68,6 @@ export class Rollback {
     this.operation = context.platform.random.hex(ID_LENGTH);
   }
 
-  /** @throws MigrationError */
   async run(): Promise<RollbackOutcome> {
     const { context, options } = this;
     const state = await retrying(context, () => TargetState.read(context.target));
@@ -231,7 +230,7 @@ export class Rollback {
     if (users.returned.length > 0) await state.update(0, { subjects: JSON.stringify([...subjects]) });
   }
 
-  /** Reopens the target. Resolves to a sentence that describes the resulting state. */
+  /** Resolves to a sentence that describes the resulting state. */
   private async reopenTarget(): Promise<string> {
     const repeat = 'Run the rollback again, or cancel it with `vedette migrate cutover`.';
     try {

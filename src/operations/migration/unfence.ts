@@ -6,7 +6,7 @@ import { isFenced } from './source/fence.js';
 import { describeProblems } from './source/inventory.js';
 import { hasReadFence } from './source/read-fence.js';
 
-/** Resolves to the servers that had a fence. @throws MigrationError */
+/** Resolves to the servers that had a fence. */
 export async function unfenceSource(
   context: Omit<MigrationContext, 'target'>,
   confirm: Confirm,

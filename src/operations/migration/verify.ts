@@ -41,7 +41,7 @@ export interface Verification {
   readonly changing: KeyName[];
 }
 
-/** Compares all keys and the functions. @throws MigrationError */
+/** Compares all keys and the functions. */
 export function verify(context: MigrationContext): Promise<Verification> {
   return retrying(context, async () => {
     const { source, target, onEvent } = context;
@@ -64,7 +64,6 @@ export function verify(context: MigrationContext): Promise<Verification> {
   });
 }
 
-/** Compares only these keys. @throws MigrationError */
 export function verifyKeys(context: MigrationContext, names: readonly KeyName[]): Promise<Verification> {
   return retrying(context, () => withVerifier(context, (verifier) => verifier.compareKeys(names)));
 }

@@ -12,7 +12,6 @@ const DESIGN_FINDINGS: readonly FindingCode[] = [
   ...(['majority-on-one-machine', 'majority-in-one-zone', 'no-client-password', 'stalled-command'] as const),
 ];
 
-/** The findings that are about several instances together. */
 const MULTI_INSTANCE_FINDINGS: readonly FindingCode[] = ['shared-host', 'open-slot'];
 
 /** The migration that the headline shows in place of the health, unless something else is wrong. */

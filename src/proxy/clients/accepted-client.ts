@@ -136,7 +136,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     return { connection, input };
   }
 
-  /** @param lastReply sent after all others */
+  /** @param lastReply sent after all other replies */
   close(lastReply?: Buffer): void {
     if (this.isClosed) return;
     if (lastReply !== undefined) this.output.add(lastReply);
@@ -152,10 +152,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     this.connection.end(this.isStopping ? STOP_GRACE_MS : 0);
   }
 
-  /**
-   * Fails every pending command and disconnects. Each gets the error, because client libraries resend unanswered commands after a
-   * reconnect.
-   */
+  /** Fails every pending command and disconnects. Each gets the error, because client libraries resend unanswered commands. */
   onMismatch(detail: string): void {
     const { context, queue } = this;
     if (this.isClosed) return;
@@ -169,7 +166,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     this.close(queue.hasPartial ? REPLY_MISMATCH : undefined);
   }
 
-  /** Closes the connection immediately, and drops the replies that the client has not read. */
+  /** Drops the replies that the client has not read. */
   destroy(): void {
     this.release();
     this.connection.destroy();

@@ -202,7 +202,6 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, RoutingC
     return queue.hasPartial || this.router.transactions.isOpen || this.hasUnreadMulti;
   }
 
-  /** Whether there is a MULTI among the commands that the router has not processed yet. */
   private get hasUnreadMulti(): boolean {
     const { queue } = this;
     for (let number = queue.tail - 1; number >= queue.sent; number--) {

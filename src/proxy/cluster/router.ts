@@ -76,7 +76,6 @@ export class Router {
     this.pushes = new PushForwarder(routing);
   }
 
-  /** Routes the commands that can be sent now. */
   advance(): void {
     const { queue, routing, pushes } = this;
     const { dispatcher } = routing;
@@ -168,7 +167,7 @@ export class Router {
     return this.pushes.isSubscribed && this.routing.lanes.identity.protocol === 2;
   }
 
-  /** The error for a command that the proxy refuses without contacting a server; null otherwise. */
+  /** The error for a command that the proxy refuses without contacting a server. */
   private refusalOf({ number, args, kind, name, fullName }: Command): Buffer | null {
     if (this.isOnlySubscriber && kind !== Kind.Subscription && kind !== Kind.Quit && kind !== Kind.Reset) {
       if (name === 'ping' && args.length < 3) return aggregate([bulk('pong'), bulk(args[1] ?? '')]);

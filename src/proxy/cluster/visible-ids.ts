@@ -21,7 +21,6 @@ export class VisibleIds {
     this.clients.delete(id);
   }
 
-  /** The connections that an id stands for. */
   resolve(id: number, map: ShardMap): { readonly shard: Shard; readonly serverId: number }[] {
     const shard = map.shardOfNumber(Math.floor(id / SHARD_UNIT));
     if (shard !== undefined) return [{ shard, serverId: id % SHARD_UNIT }];

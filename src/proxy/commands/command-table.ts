@@ -12,7 +12,7 @@ const NAMES: readonly (readonly [Kind, string])[] = [
   [Kind.Scan, SCANS],
   [Kind.Write, WRITES],
   [Kind.BlockingWrite, BLOCKING_WRITES],
-  // These read no data, but may run twice too.
+  // These commands read no data, but may also run twice.
   [
     Kind.Read,
     `ping echo time info role lastsave command pubsub
@@ -20,7 +20,7 @@ const NAMES: readonly (readonly [Kind, string])[] = [
      function|stats config|get memory|stats memory|doctor slowlog|get slowlog|len
      acl|whoami acl|cat acl|list acl|users acl|getuser acl|genpass acl|dryrun`,
   ],
-  // It also writes to another server.
+  // MIGRATE also writes to another server.
   [Kind.Other, 'migrate'],
   [Kind.Publish, 'publish spublish'],
   [Kind.ScriptCall, 'evalsha fcall'],

@@ -18,14 +18,13 @@ export function cursorTagFrom(digest: Buffer): number {
   return 1 + (digest.readUInt32BE(0) % TAG_COUNT);
 }
 
-/** The tag in the cursor of a command; 0 if there is none. */
+/** 0 if the command's cursor has no tag. */
 export function cursorTagOf(args: readonly string[]): number {
   const text = args[cursorIndex(args)] ?? '';
   const tag = /^[0-9]{11,16}$/.test(text) ? Math.floor(Number(text) / TAG_UNIT) : 0;
   return tag <= TAG_COUNT ? tag : 0;
 }
 
-/** Translates the cursor in a command for the server that has `serverTag`. */
 export function withServerCursor(args: readonly string[], serverTag: number): readonly string[] {
   const tag = cursorTagOf(args);
   if (tag === 0) return args;
@@ -33,7 +32,6 @@ export function withServerCursor(args: readonly string[], serverTag: number): re
   return args.with(index, tag === serverTag ? String(Number(args[index]) % TAG_UNIT) : '0');
 }
 
-/** Adds the server's tag to the cursor in a reply. */
 export function withTaggedCursor(reply: Buffer, serverTag: number): Buffer {
   const match = CURSOR_IN_REPLY.exec(beginningOf(reply));
   const cursor = Number(match?.[1]);

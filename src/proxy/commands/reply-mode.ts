@@ -5,7 +5,6 @@ const REPLY_MODES = ['on', 'off', 'skip'] as const;
 
 export type ReplyMode = (typeof REPLY_MODES)[number];
 
-/** Parses the mode of CLIENT REPLY; undefined if the arguments are invalid. */
 export function replyModeIn(args: readonly string[]): ReplyMode | undefined {
   return args.length === 3 ? REPLY_MODES.find((mode) => isWord(args[2], mode)) : undefined;
 }

@@ -7,10 +7,10 @@ import { allocateBytes } from '../../base/resp/buffer-operations.js';
 import { SharedBuffer } from '../../base/resp/shared-buffer.js';
 import { FREED_BYTE, storeChecks } from '../../data/keyspace/store/memory-checks.js';
 
-/** Sizes are rounded up to one of so many steps in each doubling, so that similar values fit into the same buffer. */
+/** Sizes are rounded up to one of this many steps in each doubling, so that similar values fit into the same buffer. */
 const STEPS_PER_DOUBLING = 8;
 const MAX_SPARE_BUFFERS = 256;
-/** A buffer that nobody has needed for so many ticks is left to the garbage collector. */
+/** A buffer that has been unused for this many ticks is left to the garbage collector. */
 const IDLE_TICKS = 3;
 
 interface Spare {
@@ -22,7 +22,7 @@ export class BufferPool {
   private readonly inUse = new WeakMap<ArrayBufferLike, SharedBuffer>();
   /** Views of a queue stay valid within a turn, so a buffer is reused only after the turn in which it was freed. */
   private readonly freed: Buffer[] = [];
-  /** The free buffers, oldest first. */
+  /** Oldest first. */
   private readonly spares: Spare[] = [];
   private spareBytes = 0;
   private ticks = 0;

@@ -65,7 +65,6 @@ export class ByteQueue {
     else this.moveToNew(this.length * 2);
   }
 
-  /** Drops all bytes and frees the buffer. */
   free(): void {
     this.start = this.end = 0;
     this.moveTo(NO_BYTES, null);

@@ -65,7 +65,7 @@ export class CommandScanner extends Scanner {
       return end - at > INLINE_LIMIT_BYTES ? this.fail('too big inline request') : this.stopAt(at);
     }
     const line = bytes.latin1Slice(at, next);
-    // Redis never finds the end of such a line.
+    // Redis never finds the end of a line with a null byte.
     if (line.includes('\0')) return this.fail('null byte in inline request');
     const rawArgs = splitArgs(line);
     if (rawArgs === null) return this.fail('unbalanced quotes in request');

@@ -5,10 +5,9 @@ import { NO_BYTES } from '../../base/resp/buffer-operations.js';
 import { releaseAll, type SharedBuffer } from '../../base/resp/shared-buffer.js';
 import { ByteQueue, type MemoryAccount } from './byte-queue.js';
 
-/** A connection may keep a buffer that is up to so many times as large as the bytes that it has to send. */
+/** A connection may keep a buffer that is up to this many times as large as the bytes that it has to send. */
 const MAX_HELD_FACTOR = 4;
 
-/** The destination of a client's replies. */
 export type ReplyOutput = Pick<Output, 'add' | 'flush'>;
 
 export class Output {

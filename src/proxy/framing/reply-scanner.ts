@@ -109,7 +109,6 @@ export function beginningOf(reply: Buffer): string {
   return reply.latin1Slice(0, Math.min(reply.length, BEGINNING_BYTES));
 }
 
-/** The text of an error reply. */
 export function errorTextOf(reply: Buffer): string {
   return beginningOf(reply).slice(1).trimEnd();
 }

@@ -27,7 +27,7 @@ export class AcknowledgedWrites {
     this.offset = null;
   }
 
-  /** Records that a master has proved to have all writes of the client. */
+  /** The master has proved that it has all writes of the client. */
   moveTo(master: Master): void {
     const isNew = master.incarnation !== this.incarnation;
     this.record(master);

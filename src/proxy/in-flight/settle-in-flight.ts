@@ -49,7 +49,6 @@ export interface SessionReport {
 export interface Evidence {
   readonly link: LostLink | null;
   readonly session: SessionReport | null;
-  /** The server incarnation of the next link; null if there is none. */
   readonly nextIncarnation: ServerIncarnation | null;
 }
 
@@ -165,7 +164,6 @@ function mayBeSlow(kind: Kind): boolean {
 
 interface SentCommand {
   readonly number: number;
-  /** The command's index in the queue. */
   readonly index: number;
   readonly kind: Kind;
   readonly command: Buffer;
@@ -183,7 +181,7 @@ function outcomeOf(
   const judge = (reply: Buffer, source: LostLink | SessionReport): KnownOutcome => {
     // This EXEC was replaced by DISCARD.
     if (kind === Kind.Exec && reply.equals(OK)) return { is: 'repeatable' };
-    // A session always marks them.
+    // A session always marks the refusals of scripts.
     const marksRefusals = 'executedEnd' in source || source.marksRefusals;
     const refusal = refusals.refusalTo(kind, sent.command, reply, marksRefusals);
     if (refusal !== null && mayFollowEffect(kind, reply)) return { is: 'unknown' };

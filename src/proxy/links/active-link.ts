@@ -55,7 +55,7 @@ export class ActiveLink {
     });
   }
 
-  /** Whether the server has refused a command, so that nothing more is sent. */
+  /** After a refused command nothing more is sent. */
   get isRefused(): boolean {
     return this.link.reader.refused !== null;
   }

@@ -10,7 +10,7 @@ import { withReceiverId, type LinkEndpoint } from '../state/tracking.js';
 
 const REPLY_ON = encodeCommand(['CLIENT', 'REPLY', 'ON']);
 
-/** The rewritten form of a command for a link; null if it is sent unchanged. */
+/** Null if the command is sent unchanged. */
 export function rewritten(
   clientContext: ClientContext,
   link: LinkEndpoint,

@@ -80,7 +80,7 @@ export class CommandSender {
     this.lastPlainKind = clientContext.route.isReadOnly ? Kind.Read : Kind.Other;
   }
 
-  /** The kind of the blocking command in flight; null if there is none. */
+  /** Null unless a blocking command is in flight. */
   get blockedKind(): Kind | null {
     const { queue, state } = this.clientContext;
     const number = state.blocking?.number ?? -1;
@@ -193,10 +193,7 @@ export class CommandSender {
     return encodeReply(state.protocol === 2 ? '*-1' : '_');
   }
 
-  /**
-   * Requests the link's client id, with which the proxy can interrupt a blocked command and query the link. HELLO returns it, and needs no
-   * permission.
-   */
+  /** The proxy needs the link's client id to interrupt a blocked command and to query the link. HELLO returns it without any permission. */
   private requestId(): void {
     const { link } = this;
     const { queue, state } = this.clientContext;

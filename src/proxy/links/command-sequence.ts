@@ -63,10 +63,7 @@ export class CommandSequence {
     return command;
   }
 
-  /**
-   * Handles the reply to an internal command. Its entry stays if an earlier client command was refused, because that one still awaits a
-   * reply.
-   */
+  /** The command's entry stays if an earlier client command was refused, because that one still awaits a reply. */
   onInternalReplied(command: InternalCommand): void {
     if (command === this.internalCommands[0] && command.clientCount <= this.repliedCount)
       this.internalCommands.shift();

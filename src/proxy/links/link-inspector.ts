@@ -8,7 +8,6 @@ import type { ServerIncarnation, WatchedServer } from '../servers/watched-server
 import type { LinkStatus, ServerEvidence } from './link-diagnosis.js';
 
 const IDS_PER_BATCH = 1000;
-/** An id that no connection has. */
 const NO_ID = Number.MAX_SAFE_INTEGER;
 const COUNT_INTERVAL_MS = 5000;
 /** Events that are this close together are treated as one. */
@@ -23,7 +22,7 @@ interface StatusRequest {
 
 const inspectors = new WeakMap<ServerIncarnation, LinkInspector>();
 
-/** The inspector of a server's current process. Client ids mean nothing to another process. */
+/** Each server process has its own inspector, because client ids mean nothing to another process. */
 export function inspectorOf(context: ProxyContext, server: WatchedServer): LinkInspector {
   const inspector = inspectors.get(server.incarnation) ?? new LinkInspector(context, server);
   inspectors.set(server.incarnation, inspector);
@@ -60,7 +59,6 @@ export class LinkInspector {
     this.requestNext();
   }
 
-  /** Collects what the server knows about a link that has just ended. */
   collectEvidence(
     id: number | null,
     createdAtMs: number,

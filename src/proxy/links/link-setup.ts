@@ -143,7 +143,7 @@ export class LinkSetup {
     this.link.writer.request(command, this.awaited(onReply));
   }
 
-  /** Makes the present step wait for a reply. */
+  /** Makes the current step wait for a reply. */
   private awaited(onReply: ReplyHandler): ReplyHandler {
     this.pendingReplies++;
     return (reply) => {
@@ -157,8 +157,8 @@ export class LinkSetup {
   }
 
   /**
-   * Sends a command that restores state, and disconnects the client if it fails, because the client must not continue with other state than
-   * it has set. On a new connection it gets the server's error itself.
+   * Sends a command that restores state, and disconnects the client if it fails, because the client must not continue with a different
+   * state than it has set. On a new connection the client gets the server's error itself.
    */
   private requireSuccess(args: readonly string[], onReply?: (reply: Buffer) => void): void {
     this.request(args, (reply) => {
@@ -168,7 +168,7 @@ export class LinkSetup {
     });
   }
 
-  /** Enforces protected mode in the proxy. The server sees only the proxy's address, so its own check may not apply. */
+  /** The proxy enforces protected mode, because the server sees only the proxy's address. */
   private checkProtection(): void {
     if (!this.clientContext.needsProtection) return;
     this.request(this.link.server.isVedette ? ['PING', PROXY_PING] : ['PING'], (reply) => {

@@ -74,7 +74,6 @@ export class LinkWriter {
     else this.internalRequests.push(request);
   }
 
-  /** Passes a reply to {@link nextInternalRequest}. */
   completeInternalRequest(reply: Buffer): void {
     const request = this.nextInternalRequest;
     if (request === null) return;

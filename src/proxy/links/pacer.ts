@@ -10,7 +10,7 @@ export class Pacer {
 
   constructor(private readonly timers: Timers) {}
 
-  /** Queues a task. One that is already queued keeps its position. */
+  /** A task that is already queued keeps its position. */
   add(task: () => void): void {
     this.tasks.add(task);
     this.timer ??= this.timers.every(INTERVAL_MS, () => this.runBatch());

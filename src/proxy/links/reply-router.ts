@@ -35,7 +35,6 @@ export interface RouterEvents {
   onMismatch(detail: string): void;
 }
 
-/** The session of the link, as far as replies concern it. */
 export interface SessionListener {
   readonly isAttached: boolean;
   readonly marksRefusals: boolean;
@@ -49,7 +48,6 @@ export interface SessionListener {
 interface Refused {
   /** The first error. */
   readonly text: string;
-  /** The replies by command number. */
   readonly replies: Map<number, Buffer>;
   /** The command that the next reply belongs to. */
   next: number;
@@ -82,7 +80,7 @@ export class ReplyRouter implements ReplyReader {
     return !this.expectsInternalReply() && this.clientContext.lane === null;
   }
 
-  /** The hot path: routes one complete reply. */
+  /** The hot path. */
   onReply(bytes: Buffer, start: number, end: number): void {
     const { queue } = this;
     const type: ReplyType = bytes[start];
@@ -260,10 +258,7 @@ export class ReplyRouter implements ReplyReader {
   }
 }
 
-/**
- * Whether to wait for a command's reply after a refusal. Not for commands that have several replies or may block, which can be resent in
- * any case.
- */
+/** After a refusal the proxy does not wait for commands that have several replies or may block, because they can be resent anyway. */
 function isAwaited(kind: Kind): boolean {
   return kind !== Kind.Subscription && kind !== Kind.BlockingRead && kind !== Kind.Wait;
 }

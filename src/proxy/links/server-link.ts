@@ -42,7 +42,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   readonly writer: LinkWriter;
   readonly createdAtMs: number;
   isClosed = false;
-  /** The server's id of this connection; null until the server has told it. */
+  /** The server's id of this connection; null until the server has reported it. */
   clientId: number | null = null;
   /** Whether the server sends notices about the commands that may stall it. */
   hasNotices = false;
@@ -106,10 +106,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     else this.connection.resume();
   }
 
-  /**
-   * Reads to the end of a connection that the server has dropped. A paused link would never see the close, because it follows the unread
-   * input.
-   */
+  /** Reads to the end of a dropped connection. A paused link would never see the close, because it follows the unread input. */
   readRemainder(): void {
     this.remainderBytes ??= MAX_REMAINDER_BYTES;
     this.owner.onProgress();
@@ -132,7 +129,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     if (!this.isClosed) this.owner.onEnded('given up', reason);
   }
 
-  /** Closes the connection. There are no further events. */
+  /** There are no further events. */
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;

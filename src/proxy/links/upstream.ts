@@ -66,7 +66,7 @@ export interface UpstreamOwner {
   readonly hasTimedOut: boolean;
   /** Called at the end of each event that does not come from the client. */
   advance(): void;
-  /** @param lastReply sent after all others */
+  /** @param lastReply sent after all other replies */
   close(lastReply?: Buffer): void;
   /** Fails all commands and disconnects the client, because replies and commands are out of step. */
   onMismatch(detail: string): void;
@@ -269,7 +269,7 @@ export class Upstream implements ActiveLinkOwner, SetupOwner {
     if (activeLink !== null) this.owner.onMismatch(`${activeLink.link.server.name}: ${detail}`);
   }
 
-  /** Handles the end of a link. Its commands in flight are settled when the next link is connected. */
+  /** The link's commands in flight are settled when the next link is connected. */
   onEnded(cause: EndCause, reason: string): void {
     const { activeLink, phase } = this.state;
     if (activeLink === null) return;
@@ -342,10 +342,7 @@ export class Upstream implements ActiveLinkOwner, SetupOwner {
     queue.free();
   }
 
-  /**
-   * Settles the commands that were in flight on the lost link.
-   * @param session null if no master has reported their outcome
-   */
+  /** @param session null if no master has reported the outcome of the lost link's commands */
   settle(session: SessionReport | null): void {
     const { clientContext, lost } = this;
     const source = session ?? lost;
@@ -433,10 +430,7 @@ export class Upstream implements ActiveLinkOwner, SetupOwner {
     if ((this.session.takeNewWrites() || hasUnrecorded) && !route.isReadOnly) writes.record(activeLink.link);
   }
 
-  /**
-   * Confirms the received replies after a short delay. A client that has all its replies probably sends its next command soon, and a
-   * confirmation sent with it costs no extra write.
-   */
+  /** A client that has all its replies probably sends its next command soon, and a confirmation sent with it costs no extra write. */
   private confirmSoon({ link, isDrained }: ActiveLink): void {
     if (!isDrained) return this.session.confirmIfIdle(link);
     if (!this.session.isAttached) return;

@@ -62,11 +62,11 @@ export class MessagePosition {
     return true;
   }
 
-  /** Whether the present message for a slot may follow messages of another shard that the earlier ones did not follow. */
+  /** Whether the current message for a slot may follow messages of another shard that the earlier ones did not follow. */
   takeNewRank(): boolean {
     const { hasNewRank } = this;
     this.hasNewRank = false;
-    // The source of an import goes on serving the slot.
+    // The source of an import keeps serving the slot.
     return hasNewRank || this.rank.low % 2 === 1;
   }
 

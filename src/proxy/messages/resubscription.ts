@@ -17,14 +17,13 @@ export function closesAtGap({ settings }: ProxyContext, isDurable: boolean): boo
   return isDurable || settings.closeSubscribers;
 }
 
-/** Asks for places, before the first subscription of a link. */
+/** Requests message positions, before the first subscription of a link. */
 export function listen({ state }: ClientContext, link: ServerLink): void {
   if (state.messagePosition === null || link.isListener || !link.server.isVedette) return;
   link.isListener = true;
   link.writer.request(['SESSION', 'LISTEN']);
 }
 
-/** The methods of a link's setup that resubscribing needs. */
 interface Setup {
   request(command: readonly string[], onReply: (reply: Buffer) => void): void;
   requireSuccess(command: readonly string[], onReply: () => void): void;

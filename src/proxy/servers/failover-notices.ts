@@ -22,7 +22,7 @@ export interface NoticeListener {
   sentinels(): readonly HostAndPort[];
   /** @param master the address of the master that is to be replaced, as the sentinels announce it */
   onBegun(master: HostAndPort): void;
-  /** The failover that has begun last was given up. */
+  /** The latest failover was aborted. */
   onAborted(): void;
   /** @param master the new master, as the sentinels announce it */
   onPromoted(sentinel: HostAndPort, master: HostAndPort): void;

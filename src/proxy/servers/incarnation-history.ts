@@ -8,7 +8,6 @@ import type { InfoFields } from '../../client/info.js';
 const MAX_SAMPLES = 64;
 
 interface Sample {
-  /** The number of the check. */
   readonly check: number;
   readonly offset: number;
 }
@@ -19,7 +18,7 @@ export class IncarnationHistory {
   private readonly samples: Sample[] = [];
   private latest: InfoFields | null = null;
 
-  /** The latest replication offset; null if the server does not report it. */
+  /** Null if the server does not report its offset. */
   get offset(): number | null {
     return this.samples.at(-1)?.offset ?? null;
   }

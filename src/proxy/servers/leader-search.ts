@@ -25,7 +25,6 @@ const FIRST_TIMEOUT_MS = 3000;
 interface PolledServer {
   readonly address: HostAndPort;
   connection: ClientConnection | null;
-  /** When the last request was sent. */
   requestedAtMs: number;
   isAwaited: boolean;
 }

@@ -40,7 +40,6 @@ const MAX_MEMBERS = 64;
 
 export interface MasterRouteOwner {
   onChange(): void;
-  /** The master has reported its offset and its replicas. */
   onMasterReport(server: WatchedServer, report: RoleReport & { role: 'master' }, requestedAtMs: number): void;
 }
 
@@ -52,7 +51,7 @@ interface Sentinels {
 export class MasterRoute implements Route, ServerWatcher {
   readonly isReadOnly = false;
   discoveryProblem = 'No sentinel has answered yet.';
-  /** The connections to the sentinels; null if the owner sets the master. */
+  /** Null if the owner sets the master. */
   private readonly sentinels: Sentinels | null;
   private externalMaster: HostAndPort | null = null;
   /** Whether the owner is pushing the master; null until the owner has the proxy's login. */
@@ -78,7 +77,6 @@ export class MasterRoute implements Route, ServerWatcher {
   private pausedAtMs: number | null = null;
   private lastVerdict: ReturnType<Route['verdictOn']> = 'leave';
 
-  /** @param sentinelPlatform makes the connections to sentinels */
   constructor(
     private readonly context: ProxyContext,
     sentinelPlatform: ClientPlatform,
@@ -309,7 +307,7 @@ export class MasterRoute implements Route, ServerWatcher {
     this.update();
   }
 
-  /** Handles a leader that the search has found. A response to a request from before the last change may be outdated. */
+  /** A leader's response to a request from before the last change may be outdated. */
   private onLeader(address: HostAndPort, requestedAtMs: number): void {
     const isUsed = this.server !== null && sameAddress(this.server.address, address);
     if (!isUsed && requestedAtMs < this.usedAtMs) return;

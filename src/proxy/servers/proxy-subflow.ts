@@ -7,7 +7,7 @@ import { PacedInput, type InputOwner } from '../paced-input.js';
 import { LinkHandshake } from './link-handshake.js';
 import type { WatchedServer } from './watched-server.js';
 
-/** An attempt that has not succeeded by then is given up, and another one may begin. */
+/** An attempt to join that has not succeeded after this many ticks is abandoned, and another one may begin. */
 const ATTEMPT_TICKS = 5;
 
 export class ProxySubflow implements ConnectionHandler, InputOwner {

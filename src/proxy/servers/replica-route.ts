@@ -29,7 +29,7 @@ export class ReplicaRoute implements Route, ServerWatcher {
   private readonly replicas = new Map<string, Replica>();
   private fit: readonly WatchedServer[] = [];
   private turn = 0;
-  /** The offsets of the present master within the limit of lag, oldest first. */
+  /** The offsets of the current master within the lag limit, oldest first. */
   private samples: { readonly atMs: number; readonly offset: number }[] = [];
   private sampledIncarnation: object | null = null;
   private readonly toReachable: (announced: HostAndPort) => HostAndPort;

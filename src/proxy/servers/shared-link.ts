@@ -41,10 +41,10 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
   private silentTicks = 0;
   /** The seconds since the server has last said that it has received further bytes. */
   private stillTicks = Infinity;
-  /** The turns for which the present batch has waited, and its size at the end of the last one. */
+  /** The turns for which the current batch has waited, and its size at the end of the last one. */
   private waitedTurns = 0;
   private batchBytes = 0;
-  /** A batch that grows waits for the commands that have arrived meanwhile. The loop does not sleep for that. */
+  /** A growing batch waits for the commands that have arrived meanwhile. The event loop does not sleep for that. */
   private readonly endTurn = (isEarly = false): void => {
     const { length } = this.link.first.writer;
     if (
@@ -106,7 +106,7 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
     if (this.maxSilenceTicks >= SILENT_TICKS) this.close('the link is dead');
   }
 
-  /** Called when the server has confirmed the receipt of further bytes. */
+  /** The server has confirmed the receipt of further bytes. */
   onProgressReported(): void {
     this.stillTicks = 0;
   }

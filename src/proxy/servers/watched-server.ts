@@ -66,7 +66,7 @@ export interface ServerWatcher {
 }
 
 export class WatchedServer {
-  /** The last report on the present connection; null while the server cannot be used. */
+  /** The last report on the current connection; null while the server cannot be used. */
   report: RoleReport | null = null;
   incarnation: ServerIncarnation = { role: 'replica', cursorTag: 0, history: new IncarnationHistory() };
   /** Counts the checks that have begun. */
@@ -78,9 +78,9 @@ export class WatchedServer {
   sharesLinks = false;
   isVedette = false;
   isDurable = false;
-  /** When the present connection was begun. */
+  /** When the current connection was opened. */
   connectedAtMs = 0;
-  /** The server's run id; null if it does not report one. */
+  /** Null if the server does not report a run id. */
   runId: string | null = null;
 
   private connection: ClientConnection | null = null;
@@ -204,7 +204,7 @@ export class WatchedServer {
     });
   }
 
-  /** Updates the durable mode from the section `replication` of INFO. */
+  /** @param info the section `replication` of INFO */
   updateMode(info: InfoFields): void {
     this.isDurable = info.has('durable_state');
   }
@@ -340,8 +340,7 @@ export class WatchedServer {
     this.sentLoads = this.context.scripts.loads;
     const { scripts } = this.context;
     const { sources } = scripts;
-    // These scripts are sent before the kind of the server is known. They are all of them, unless an application generates one for each
-    // call.
+    // These scripts are sent before the kind of the server is known. They are all scripts, unless an application generates one per call.
     const firstSources = scripts.pinnable(sources);
     this.sendSetupCommand(connection, ['INFO', 'server'], (reply) => {
       this.warnOfDenial(
@@ -458,7 +457,6 @@ export class WatchedServer {
     if (this.waitingForNextCheck.length > 0) this.check();
   }
 
-  /** Warns once of a command that the server does not permit. */
   warnOfDenial(command: string, reply: Reply, consequence: string): void {
     if (!(reply instanceof ReplyError) || TEMPORARY.has(reply.code) || this.deniedCommands.has(command))
       return;

@@ -57,7 +57,7 @@ export class ProxySession {
     return this.phase === 'attached';
   }
 
-  /** Whether the master of the present link marks the refusals of scripts. */
+  /** Whether the master of the current link marks the refusals of scripts. */
   get marksRefusals(): boolean {
     return this.isAttached;
   }
@@ -136,7 +136,7 @@ export class ProxySession {
     return context.platform.clock.monotonicMs() >= this.retryAtMs;
   }
 
-  /** Handles the response to SESSION OPEN. No command of the client is in flight. */
+  /** No command of the client is in flight when SESSION OPEN gets its response. */
   onOpened(link: ServerLink, reply: Buffer): void {
     const { sequence } = link.writer;
     const { queue, context } = this.clientContext;
@@ -166,13 +166,12 @@ export class ProxySession {
     return this.writes > 0;
   }
 
-  /** The SESSION RESUME command that asks a new link for the outcome; null without a session. */
+  /** Null without a session. */
   get resumeCommand(): readonly string[] | null {
     if (this.opened === null) return null;
     return ['SESSION', 'RESUME', this.opened.token, String(this.opened.sequence.lastReplied)];
   }
 
-  /** Parses the response to {@link resumeCommand}. */
   readOutcome(
     link: ServerLink,
     reply: Buffer,
@@ -229,10 +228,7 @@ export class ProxySession {
     return true;
   }
 
-  /**
-   * Whether to confirm replies now. Otherwise the session record of the next write would carry the replies of earlier reads into the
-   * replication stream.
-   */
+  /** Without a confirmation, the session record of the next write would carry the replies of earlier reads into the replication stream. */
   private isConfirmationDue(link: ServerLink): boolean {
     const { queue } = this.clientContext;
     const isUnpipelinedRead = queue.tail === queue.sent + 1 && queue.kindOf(queue.sent) === Kind.Read;
@@ -263,16 +259,13 @@ export class ProxySession {
   }
 }
 
-/**
- * Whether a command needs an open session first. SESSION OPEN cannot be sent inside a transaction, nor between CLIENT CACHING and its
- * command.
- */
+/** SESSION OPEN cannot be sent inside a transaction, nor between CLIENT CACHING and its command. */
 function needsSession(kind: Kind): boolean {
   const effect = effectOf(kind);
   return effect === Effect.Data || effect === Effect.Message || kind === Kind.Multi || kind === Kind.Caching;
 }
 
-/** Whether a command ends the session, which belongs to one user. */
+/** A session belongs to one user. */
 function endsSession(kind: Kind): boolean {
   return kind === Kind.Login || kind === Kind.Reset || kind === Kind.Quit;
 }

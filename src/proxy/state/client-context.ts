@@ -35,11 +35,10 @@ export interface ClientContext {
   readonly peer: TrackingPeer;
   readonly refusals: RefusalClassifier;
   readonly writes: AcknowledgedWrites;
-  /** The hooks of a cluster lane; null in the proxy of a group. */
+  /** Null in the proxy of a group. */
   readonly lane: LaneHooks | null;
 }
 
-/** Whether the client's commands need more memory than the proxy gives it. */
 export function isOverLimit({ context, queue }: ClientContext): boolean {
   return exceedsLimits(context, queue.neededBytes);
 }

@@ -9,7 +9,6 @@ import { Confirmations, type Confirmation } from './subscriptions.js';
 
 /** A reply that is too large to wait for its end. */
 interface Stream {
-  /** Whether the reply is forwarded to the client. */
   isPassed: boolean;
   exec: StreamedExec | null;
   readonly laterPushes: Buffer[];
@@ -94,7 +93,6 @@ export class ClientReplies {
     }
   }
 
-  /** Starts streaming a reply or message that is too large to buffer. */
   beginStream(): void {
     this.deliverSettled(this.queue.sent);
     this.stream = { isPassed: false, exec: null, laterPushes: [] };

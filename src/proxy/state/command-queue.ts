@@ -25,7 +25,7 @@ export class CommandQueue {
   tail = 0;
   /** The latest command that may block. */
   lastBlocking = -1;
-  /** Whether {@link settled} has a reply. The hot path asks this, because the size of a map lies two objects away. */
+  /** Whether {@link settled} has a reply. The hot path reads this field, because the size of a map is two dereferences away. */
   hasSettled = false;
   /** Why the bytes after the last command are invalid; null if nothing is wrong. */
   protocolError: string | null = null;
@@ -41,7 +41,6 @@ export class CommandQueue {
   private sentPosition = 0;
   private scannedPosition = 0;
   private uploadPosition = 0;
-  /** The position of the first byte that is kept. */
   private keptPosition = 0;
   /** Copies of forgotten commands whose arguments are needed when their reply comes. */
   private readonly saved = new Map<number, Buffer>();
@@ -60,7 +59,6 @@ export class CommandQueue {
     return this.head === this.tail;
   }
 
-  /** Whether a part of a command has arrived. */
   get hasPartial(): boolean {
     return this.keptPosition + this.bytes.length > this.startOf(this.tail);
   }
@@ -75,12 +73,11 @@ export class CommandQueue {
     return (this.tail - this.head) * ENTRY_BYTES + this.savedBytes;
   }
 
-  /** The kind of the command that has arrived in part. */
   get partialKind(): Kind {
     return this.scanner.kind;
   }
 
-  /** Replies that are decided without the present server, by the command's number. Such a command is not sent. */
+  /** Replies that are decided without the current server, by command number. Their commands are not sent. */
   get settled(): ReadonlyMap<number, Buffer> {
     return this.settledReplies;
   }
@@ -90,7 +87,6 @@ export class CommandQueue {
     this.hasSettled = true;
   }
 
-  /** Removes the settled reply of the oldest command, if it has one. */
   takeSettled(): Buffer | undefined {
     const { settledReplies, head } = this;
     const reply = settledReplies.get(head);
@@ -107,7 +103,7 @@ export class CommandQueue {
     return this.ends[number & this.mask] - this.startOf(number);
   }
 
-  /** Whether all bytes of the command are there, so that it can be sent again. */
+  /** Whether all bytes of the command are stored, so that it can be resent. */
   isKept(number: number): boolean {
     return this.startOf(number) >= this.keptPosition;
   }
@@ -181,7 +177,6 @@ export class CommandQueue {
     return this.startOf(number) - this.keptPosition + this.bytes.start;
   }
 
-  /** Removes the oldest command. */
   shift(): void {
     const end = this.ends[this.head & this.mask];
     if (this.head < this.forgottenEnd) this.unsave(this.head);
@@ -192,7 +187,6 @@ export class CommandQueue {
     if (end > this.lastPosition) this.countFromHead();
   }
 
-  /** Sends the commands from `sent` up to `end` as they are. */
   sendUpTo(end: number, output: Output): void {
     if (end === this.sent) return;
     this.sendBytes(this.startOf(end), output);

@@ -25,10 +25,7 @@ export class ConnectionState {
   /** The subscriber's position in the message backlog; null if its links request no positions. */
   messagePosition: MessagePosition | null = null;
   isMonitor = false;
-  /**
-   * The mode of CLIENT REPLY, which the proxy applies itself. The server always replies, because only a reply proves that a command has
-   * run.
-   */
+  /** The proxy applies CLIENT REPLY itself. The server always replies, because only a reply proves that a command has run. */
   replyMode: 'on' | 'off' | 'skip' = 'on';
   transaction: Transaction | null = null;
   isWatching = false;

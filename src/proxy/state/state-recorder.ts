@@ -169,7 +169,7 @@ export class StateRecorder {
   }
 }
 
-/** The connection's id in the reply to HELLO; null in an error. */
+/** Null if the reply is an error. */
 export function idInHello(reply: Buffer): number | null {
   const match = /\r\nid\r\n:([0-9]+)\r\n/.exec(beginningOf(reply));
   return match === null ? null : Number(match[1]);

@@ -30,7 +30,6 @@ export interface LinkEndpoint {
 export interface PeerEvents {
   /** Sends the client a message between two replies. */
   push(message: Buffer): void;
-  /** Called when the connection that receives this client's invalidations has ended. */
   onReceiverLost(): void;
 }
 
@@ -72,7 +71,7 @@ export class TrackingPeer {
     this.peersById.set(id, this);
   }
 
-  /** Records a CLIENT TRACKING that the server has accepted. */
+  /** The server has already accepted this CLIENT TRACKING. */
   recordTracking(args: readonly string[]): void {
     const earlier = this.tracking?.commands.filter((each) => each.join(' ') !== args.join(' ')) ?? [];
     this.endTracking();

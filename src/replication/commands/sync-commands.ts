@@ -194,7 +194,7 @@ function acknowledge(replication: Replication, client: Client, request: Request,
   );
 }
 
-/** Sets one option of REPLCONF. Returns false if the option was refused with an error. */
+/** Returns false if the option was refused with an error. */
 function setOption(
   options: ReplconfOptions,
   client: Client,
@@ -268,7 +268,7 @@ function setOption(
   }
 }
 
-/** Parses which parts of the dataset the snapshot is to contain. Returns an error text for an unknown part. */
+/** Returns an error text for an unknown part of the dataset. */
 function parseFilter(text: string): SnapshotContents | string {
   const filters = splitArgs(text);
   if (filters === null) return 'ERR Missing rdb-filter-only values';

@@ -82,7 +82,7 @@ export class Consistency {
     return outvoted !== null && outvoted.length > 0 && outvoted.includes(this.localName);
   }
 
-  /** Handles a consistency record from the master's stream, given without its prefix. */
+  /** @param json the record from the master's stream, without its prefix */
   onRecord(json: string): void {
     const record = parseJson(json, recordShape);
     if (record !== null && this.replication.group.isEnabled) this.apply(record);

@@ -7,7 +7,6 @@ export interface NamedDigest extends Digest {
 }
 
 export class FingerprintComparison {
-  /** The members that disagree with the reference. */
   readonly differing: readonly NamedDigest[];
   readonly agreeingCount: number;
   private readonly reference: NamedDigest;

@@ -19,7 +19,7 @@ export class LastResult {
     return this.known?.group === this.groupId() ? this.known.summary : null;
   }
 
-  /** Loads the result from its file. A torn file only makes the next check come sooner. */
+  /** A torn file only makes the next check come sooner. */
   load(): void {
     this.withFile('read', (path) => {
       const { disk } = this.server.platform;

@@ -56,7 +56,6 @@ export interface Blockage {
 }
 
 export class DataLossGuard {
-  /** Called when the replica begins to refuse its master. */
   onRefused: () => void = () => undefined;
   readonly dataset: DatasetHistory;
   /** This server has been a replica since its start, and is a master now. */
@@ -201,7 +200,7 @@ export class DataLossGuard {
     this.hasSynchronised = this.isCopy && (server.keyspace.size > 0 || persistence.hasFoundLog);
   }
 
-  /** This server begins to follow a master. `same`: the present one has moved to another address. */
+  /** @param assignment `same` if the present master has moved to another address */
   onAssigned(assignment: Assignment): void {
     this.dataset.trackChanges();
     this.isPromoted = false;
@@ -219,7 +218,6 @@ export class DataLossGuard {
     this.lastStreamMs = Math.max(this.lastStreamMs, lastStreamMs);
   }
 
-  /** The dataset is that of the master now. */
   onSynchronised(): void {
     this.context.history.addAncestors(this.report?.histories.slice(1) ?? []);
     this.sourceRunId = this.report?.process?.runId ?? null;

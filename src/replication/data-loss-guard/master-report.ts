@@ -46,7 +46,6 @@ const reportShape = v.object({
   persistent: v.number(),
 });
 
-/** Null for any text that {@link formatReport} does not write. */
 export function parseReport(text: string): MasterReport | null {
   const fields = decodeJson(text, reportShape);
   if (fields === null) return null;

@@ -22,7 +22,6 @@ const FILES: Readonly<Record<SaveReason, { readonly prefix: string; readonly max
 };
 const BUSY_RETRY_MS = 100;
 
-/** Called with the error if the data were not saved, or with null. */
 type Done = (problem: string | null) => void;
 
 export class RescueFiles {
@@ -39,10 +38,7 @@ export class RescueFiles {
     });
   }
 
-  /**
-   * Saves the writes at the end of the stream to a file.
-   * @param offset the last offset before these writes
-   */
+  /** @param offset the last offset before the writes to save */
   saveTail(source: TailSource, offset: number, done: Done): void {
     const { server, persistence, directory } = this;
     const name = nextRewoundWritesName(this.fileNames, offset);

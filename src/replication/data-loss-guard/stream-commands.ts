@@ -3,7 +3,7 @@ import type { Request } from '../../base/resp/request.js';
 
 const WITHOUT_DATA = ['ping', 'replconf', 'publish', 'spublish'];
 
-/** Classifies a command of the stream. `framing` (MULTI, EXEC): the writes need it, but it changes nothing by itself. */
+/** `framing` is MULTI or EXEC: the writes need it, but it changes nothing by itself. */
 export function kindOfCommand(request: Request): 'write' | 'select' | 'framing' | 'other' {
   if (request.isWord(0, 'select')) return 'select';
   if (request.isWord(0, 'multi') || request.isWord(0, 'exec')) return 'framing';

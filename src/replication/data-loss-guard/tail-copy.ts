@@ -20,7 +20,7 @@ export interface TailSource {
   readonly open: (onReadable: () => void, onFailed: (problem: string) => void) => StreamCursor;
 }
 
-/** The result of copying the tail. No file is created if it has no writes. */
+/** No file is created if the tail has no writes. */
 export type TailResult = { readonly writeCount: number } | { readonly problem: string };
 
 export class TailCopy {

@@ -30,7 +30,7 @@ export function formatHistories(histories: readonly HistoryEnd[]): string {
   return histories.map(({ replid, end }) => `${replid}:${end}`).join();
 }
 
-/** Parses a list of histories, skipping entries that {@link formatHistories} does not write. */
+/** Skips invalid entries. */
 export function parseHistories(text: string): PreviousHistory[] {
   return text.split(',').flatMap((entry) => {
     const [id, end] = entry.split(':');

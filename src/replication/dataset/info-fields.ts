@@ -51,7 +51,6 @@ export function labelInInfo(info: InfoFields): DatasetLabel | null {
   return v.is(labelShape, label) ? label : null;
 }
 
-/** The fields of INFO's section `dataset`. */
 export function datasetFields(
   { id, branch }: DatasetLabel,
   { histories, writesEnd }: Pick<ShardPosition, 'histories' | 'writesEnd'>,

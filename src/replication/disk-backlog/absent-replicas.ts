@@ -12,7 +12,7 @@ const MAX_ABSENCES = 256;
 export class AbsentReplicas {
   private readonly byName = new Map<string, Absence>();
 
-  /** Records that a replica is absent. An absence that is already recorded stays as it is. */
+  /** An absence that is already recorded stays as it is. */
   begin(name: string, offset: number, nowMs: number): void {
     if (!this.byName.has(name) && this.byName.size < MAX_ABSENCES)
       this.byName.set(name, { offset, sinceMs: nowMs });

@@ -82,7 +82,6 @@ export class DiskBacklog {
     });
   }
 
-  /** Reads the stream after an offset. */
   read(backlog: Backlog, offset: number, { examine, onReadable, onFailed }: StreamReader): StreamCursor {
     const { server, recorder, aof } = this;
     return new DiskCursor(

@@ -35,7 +35,6 @@ export class SpanDecoder {
   private output = NO_BYTES;
   private outputBytes = 0;
 
-  /** The file is verified up to this length. */
   get checkedBytes(): number {
     return this.bytesBefore + this.sectionStart;
   }

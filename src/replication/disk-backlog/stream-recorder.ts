@@ -67,7 +67,6 @@ export class StreamRecorder implements AofBacklog {
     return this.spans.findLastIndex((span) => span.offset <= offset);
   }
 
-  /** Gives up the oldest spans. */
   drop(count: number): void {
     this.spans.splice(0, count);
   }

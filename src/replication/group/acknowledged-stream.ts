@@ -30,7 +30,6 @@ import { MemberOffsets, type MeasuredGroup } from './member-offsets.js';
 import { LATE_REPLY_MS, REQUEST_INTERVAL_MS } from './master-timings.js';
 import { UnconfirmedKeys } from './unconfirmed-keys.js';
 
-/** The state of the group that the acknowledgement of writes depends on. */
 export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
   /** `min-replicas-to-acknowledge` is above 0. */
   readonly isEnabled: boolean;
@@ -365,7 +364,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.gate = gate;
   }
 
-  /** Resets all state, because another history may begin, about whose offsets nothing is known. */
+  /** Another history may begin next, about whose offsets nothing is known, so all state is reset. */
   private deactivate(): void {
     this.isActive = false;
     this.isRequested = false;

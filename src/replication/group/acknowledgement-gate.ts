@@ -30,8 +30,8 @@ export interface GatedGroup {
 }
 
 /**
- * The gate for a master with too few connected or responsive members. Only sentinels get an error for PING, because a health check that
- * restarts the server would destroy a copy of the data just when the group is short of copies.
+ * Only sentinels get an error for PING, because a health check that restarts the server would destroy a copy of the data just when the
+ * group is short of copies.
  */
 export function tooFewMembersGate(members: MemberOffsets, group: () => GatedGroup): Gate {
   return {

@@ -17,7 +17,7 @@ import { SLOW_WRITE_SAMPLE_MS, SLOW_WRITE_WINDOW_MS } from './master-timings.js'
 /** A voter outside the write quorum may lag behind it by this many of the largest writes, because one write can exceed any limit. */
 const EXEMPT_WRITES = 2;
 
-/** When the stream ended at this offset, slow writes had taken this time in total. */
+/** The total time that slow writes had taken when the stream ended at an offset. */
 interface Sample {
   readonly offset: number;
   readonly slowWriteMs: number;

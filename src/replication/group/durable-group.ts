@@ -82,7 +82,7 @@ const NODE_PRIORITY = 100;
 const NO_REQUIREMENTS: readonly QuorumRequirement[] = [];
 
 export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
-  /** Whether this server has lost its master. A cluster node sets this to its failure detector. */
+  /** A cluster node sets this callback to its failure detector. */
   hasLostMaster: () => boolean = () => false;
   /** A cluster node sets these four callbacks to its view of the cluster. */
   shardAddresses: () => readonly MemberAddress[] = () => [];
@@ -125,7 +125,6 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     context.server.config.follow(SETTINGS, () => this.onSettingChanged());
   }
 
-  /** How many replicas must have a write before it is acknowledged. */
   get acknowledgements(): number {
     return this.context.server.config.values['min-replicas-to-acknowledge'];
   }
@@ -336,22 +335,18 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return member.isMember && !isBehind && member.record?.away.includes(member.id) === false;
   }
 
-  /** This server may lack writes that it has acknowledged. */
   get isRecovering(): boolean {
     return !this.machine.member.isIntact;
   }
 
-  /** This process has discarded its dataset, and the replacement is not complete. */
   get isDiscarded(): boolean {
     return this.machine.member.isDiscarded;
   }
 
-  /** The latest term that this server has voted for. It ignores masters of earlier terms. */
   get promised(): Term {
     return this.machine.member.promised;
   }
 
-  /** The record names this server, and it has all writes that it has acknowledged. */
   get isMember(): boolean {
     return this.machine.member.isMember;
   }
@@ -485,7 +480,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     this.driver.send({ kind: 'loss-accepted' });
   }
 
-  /** Forgets the group, because this cluster node moves to another shard. */
+  /** Called when this cluster node moves to another shard. */
   leave(): void {
     this.driver.send({ kind: 'left' });
   }

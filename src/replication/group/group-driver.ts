@@ -25,7 +25,6 @@ import { GroupFile } from './group-file.js';
 import { MemberLinks } from './member-links.js';
 import { IncompatiblePeers } from './incompatible-peers.js';
 
-/** The components of replication that the state machine's actions use. */
 export interface GroupEffects {
   readonly server: Server;
   readonly aof: Aof;
@@ -166,7 +165,7 @@ export class GroupDriver {
     return this.effects.sessions().find(({ client }) => client.id === link);
   }
 
-  /** Defers an action to the end of the turn, because the link to the master cannot be closed while it is calling this driver. */
+  /** The action is deferred because the link to the master cannot be closed while it is calling this driver. */
   private afterTurn(run: () => void): void {
     const { server } = this.effects;
     const { roleChanges } = this;

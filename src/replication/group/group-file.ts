@@ -63,7 +63,7 @@ export class GroupFile {
   }
 
   /**
-   * Marks the file, if it exists, so that it is read as a copy.
+   * Does nothing if the file does not exist.
    * @throws the system's error
    */
   markAsCopiedSync(): void {

@@ -59,7 +59,7 @@ export class MemberLinks {
     }
   }
 
-  /** Closes all links. The callbacks of pending requests are not called. */
+  /** The callbacks of pending requests are not called. */
   close(): void {
     for (const name of this.links.keys()) this.drop(name);
   }

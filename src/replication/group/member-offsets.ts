@@ -98,7 +98,7 @@ function counted(
   };
 }
 
-/** Whether the same replica has a newer session. The end of the older connection may be unnoticed. */
+/** A replica can have two sessions while the end of its older connection is unnoticed. */
 function hasLaterSession(sessions: readonly ReplicaSession[], index: number): boolean {
   for (let i = index + 1; i < sessions.length; i++) {
     if (sessions[i].memberId === sessions[index].memberId) return true;
@@ -106,7 +106,7 @@ function hasLaterSession(sessions: readonly ReplicaSession[], index: number): bo
   return false;
 }
 
-/** Inserts into a list in descending order. The smallest number falls out. */
+/** The list keeps its length, so the smallest number falls out. */
 function insert(descending: number[], added: number): void {
   let number = added;
   for (let i = 0; i < descending.length; i++) {

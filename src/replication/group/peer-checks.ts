@@ -11,7 +11,7 @@ import type { Server } from '../../engine/server/server.js';
 import type { DurableGroup } from './durable-group.js';
 import { MemberLinks } from './member-links.js';
 
-/** The reachability checks of this replica. Cluster nodes need none, because their bus shows which of them reach each other. */
+/** Cluster nodes need no such checks, because their bus shows which of them reach each other. */
 export function peerChecks(server: Server, { isEnabled, record, memberId }: DurableGroup): DryRun[] {
   if (!isEnabled || record === null || server.mode !== 'standalone' || server.role === 'master') return [];
   return allMembers(record)

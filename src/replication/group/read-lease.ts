@@ -83,7 +83,6 @@ export class ReadLease {
     return Math.max(monotonicMs - this.confirmed.monotonicMs, wallMs - this.confirmed.wallMs);
   }
 
-  /** Gives up the lease. */
   end(): void {
     this.confirmed = NEVER;
     while (this.samples.length > 0) this.samples.popFront();

@@ -12,7 +12,6 @@ export interface FactSources {
   readonly server: Server;
   readonly history: History;
   readonly sessions: () => readonly ReplicaSession[];
-  /** The link to this server's master; null for a master. */
   readonly link: () => MasterLink | null;
   readonly offset: () => number;
   readonly acknowledgedOffset: () => number;

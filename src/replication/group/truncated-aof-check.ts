@@ -32,7 +32,7 @@ export function checkLogLength(server: Server, { directory, watermark }: Aof): s
     const loss = directory.watermark.findLoss(directory.manifest);
     if (loss === null) return null;
     const isOnlyCopy = hasOnlyCopy(server);
-    // A disk that has lost writes can look like a restored copy, so a member leaves that to its operator.
+    // A disk that has lost writes can look like a restored copy, so a member leaves that decision to its operator.
     const isRestoredCopy = loss.isRestoredCopy && server.administration === null;
     if (isOnlyCopy ? !loss.isAccepted && !isRestoredCopy : loss.isGap)
       return server.administration === null ? `${loss.text}. ${ACCEPT_ADVICE}` : loss.text;

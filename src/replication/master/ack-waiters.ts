@@ -19,7 +19,6 @@ interface Wait {
   readonly local: number | null;
 }
 
-/** The append-only log of this server. */
 export interface LocalLog {
   /** Whether the log is on disk up to a position. */
   hasSynced(position: number): boolean;
@@ -38,7 +37,6 @@ export class AckWaiters {
     private readonly server: Server,
     private readonly replicas: Replicas,
     private readonly log: LocalLog,
-    /** Asks the replicas for acknowledgements at the end of this turn. */
     private readonly requestAcks: () => void,
   ) {}
 
@@ -52,7 +50,7 @@ export class AckWaiters {
     this.begin({ ...lastWriteOf(client), replicas, local }, timeoutMs);
   }
 
-  /** A replica has acknowledged an offset, or the local log was synced: replies to clients whose condition holds. */
+  /** Called when a replica has acknowledged an offset, or the local log was synced. */
   onProgress(): void {
     if (this.waits.size === 0) return;
     for (const wait of [...this.waits.values()]) {

@@ -24,7 +24,6 @@ import { isSamePlan, planSnapshot, type SnapshotPlan } from './snapshot-plan.js'
 
 const MARK_HEX_DIGITS = 40;
 
-/** The snapshot that is being taken for replicas. */
 type CurrentSnapshot =
   | { readonly kind: 'file'; readonly offset: Offset; readonly plan: SnapshotPlan; job: SnapshotJob | null }
   | {
@@ -35,7 +34,6 @@ type CurrentSnapshot =
       paused: boolean;
     };
 
-/** The components of replication that a full resynchronisation uses. */
 export interface FullSyncContext {
   readonly server: Server;
   readonly history: History;
@@ -46,7 +44,6 @@ export interface FullSyncContext {
   readonly position: () => StreamPosition | null;
   /** Schedules a call of {@link FullSync.check} for the end of this turn. */
   readonly requestCheck: () => void;
-  /** A replica has come online. */
   readonly onOnline: () => void;
 }
 
@@ -136,7 +133,7 @@ export class FullSync {
     this.context.requestCheck();
   }
 
-  /** A replica has disconnected. Without any receiver left, the snapshot is cancelled. */
+  /** The snapshot is cancelled if no receiver is left. */
   onReplicaGone(session: ReplicaSession): void {
     const { snapshot } = this;
     if (snapshot === null) return;
@@ -309,7 +306,6 @@ export class FullSync {
     return false;
   }
 
-  /** The replicas that the present snapshot is for. */
   private receivers(): ReplicaSession[] {
     return this.context.replicas.receivers.filter((session) => session.state.kind === 'snapshot');
   }

@@ -8,7 +8,6 @@ export interface PsyncRequest {
   readonly offset: number;
 }
 
-/** The range of a backlog: `length` bytes from offset `first` on. */
 export interface BacklogWindow {
   readonly first: number;
   readonly length: number;

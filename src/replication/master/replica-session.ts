@@ -51,7 +51,6 @@ export class ReplconfOptions implements HandshakeCapabilities {
   }
 }
 
-/** Sends a snapshot to one replica. */
 export interface SnapshotSender {
   /** The socket can accept more bytes. */
   pump(): void;
@@ -147,7 +146,6 @@ export class ReplicaSession implements ConnectionHandler {
     return this.options.listeningPort;
   }
 
-  /** The name in the log. */
   get name(): string {
     return this.port === 0 ? `client id #${this.client.id}` : `${this.address}:${this.port}`;
   }
@@ -165,7 +163,6 @@ export class ReplicaSession implements ConnectionHandler {
     return Math.max(this.client.lastInteractionMs, this.onlineSinceMs);
   }
 
-  /** The replica gets the stream from the cursor's position on. */
   goOnline(cursor: StreamCursor, afterAck: boolean, nowMs: number): void {
     this.state = { kind: 'online', cursor, afterAck: afterAck && !this.isInterleaving };
     if (this.isInterleaving) this.write(frameHeader(Channel.End, 0));
@@ -173,7 +170,6 @@ export class ReplicaSession implements ConnectionHandler {
     this.onlineSinceMs = nowMs;
   }
 
-  /** Handles REPLCONF ACK. */
   acknowledge(offset: Offset, diskOffset: Offset | null): void {
     this.hasAcknowledged = true;
     if (offset > this.ackOffset) this.ackOffset = offset;
@@ -194,7 +190,6 @@ export class ReplicaSession implements ConnectionHandler {
     return this.hasAcknowledged && this.ackOffset >= offset;
   }
 
-  /** Whether the replica has everything up to an offset on disk. */
   hasOnDisk(offset: number): boolean {
     return this.hasAcknowledged && this.diskAckOffset >= offset;
   }
@@ -269,7 +264,7 @@ export class ReplicaSession implements ConnectionHandler {
     this.client.server.statistics.totalNetReplicationOutputBytes += bytes;
   }
 
-  /** Releases the cursor and the sender. Called once, after the client was closed. */
+  /** Called once, after the client was closed. */
   release(): void {
     const { state } = this;
     if (state.kind === 'waiting') return;

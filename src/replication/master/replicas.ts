@@ -61,7 +61,6 @@ export class Replicas {
     this.makeLists();
   }
 
-  /** Removes a replica after its client was closed. */
   remove(session: ReplicaSession): void {
     this.sessions.delete(session.client);
     this.makeLists();
@@ -69,12 +68,11 @@ export class Replicas {
     if (this.sessions.size === 0) this.emptySinceMs = this.server.steadyNowMs;
   }
 
-  /** Closes the connections of all replicas, so that they synchronise again. */
+  /** The replicas then reconnect and synchronise again. */
   disconnectAll(): void {
     for (const session of [...this.sessions.values()]) session.client.close();
   }
 
-  /** For how long no replica has been connected; 0 if one is. */
   emptyForMs(nowMs: number): number {
     return this.sessions.size > 0 ? 0 : nowMs - this.emptySinceMs;
   }
@@ -140,7 +138,6 @@ export class Replicas {
     }
   }
 
-  /** Handles REPLCONF ACK from a replica. */
   acknowledge(session: ReplicaSession, offset: Offset, diskOffset: Offset | null): void {
     session.acknowledge(offset, diskOffset);
     this.onProgress();
@@ -155,7 +152,6 @@ export class Replicas {
     return count;
   }
 
-  /** How many online replicas have everything up to `offset` on disk. */
   countOnDisk(offset: number): number {
     let count = 0;
     for (const session of this.list) {

@@ -21,7 +21,6 @@ export class StreamedSnapshotSender implements SnapshotSender {
     this.progressMs = session.client.server.steadyNowMs;
   }
 
-  /** Bytes that were not written to the socket yet. */
   get queuedBytes(): number {
     return this.queued;
   }

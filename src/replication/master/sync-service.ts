@@ -11,7 +11,6 @@ import { kindOf } from './replica-kind.js';
 import { ReplconfOptions, ReplicaSession } from './replica-session.js';
 import type { Replicas } from './replicas.js';
 
-/** The components of replication that PSYNC and SYNC use. */
 export interface SyncServiceContext {
   readonly server: Server;
   readonly history: History;
@@ -19,7 +18,6 @@ export interface SyncServiceContext {
   readonly replicas: Replicas;
   readonly fullSync: FullSync;
   readonly diskBacklog: DiskBacklog;
-  /** The error text if no replica can be synchronised now; otherwise null. */
   readonly refusal: (options: ReplconfOptions) => string | null;
   /** A backlog was created, so writes must be appended to the stream from now on. */
   readonly onBacklogCreated: () => void;
@@ -32,7 +30,6 @@ export class SyncService {
 
   constructor(private readonly context: SyncServiceContext) {}
 
-  /** The options that a client has set with REPLCONF. */
   replconfOptionsOf(client: Client): ReplconfOptions {
     const known = this.replconfOptions.get(client);
     if (known !== undefined) return known;

@@ -14,7 +14,6 @@ export interface AcknowledgingMember {
   readonly isDiskSlow: boolean;
   /** This server is about to send an acknowledgement. */
   onAcknowledge(): void;
-  /** The master's port has begun to refuse connections. */
   onMasterRefused(): void;
 }
 

@@ -6,11 +6,10 @@ import type { Persistence } from '../../engine/persistence/persistence.js';
 import { Progress } from '../../engine/server/progress.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** The components of the server that a snapshot load uses. */
 export interface SnapshotLoadContext {
   readonly server: Server;
   readonly persistence: Persistence;
-  /** Disconnects this server's own replicas and drops its backlog, because the dataset is about to be replaced. */
+  /** Also drops the backlog. Called before the dataset is replaced. */
   readonly detachReplicas: () => void;
 }
 

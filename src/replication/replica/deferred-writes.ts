@@ -28,7 +28,6 @@ export class DeferredWrites {
   private lastChunkMs = -Infinity;
   private timer: Timer | null = null;
 
-  /** @param onExecuted called after each batch */
   constructor(
     private readonly client: Client,
     private readonly barriers: StreamBarriers,
@@ -54,12 +53,12 @@ export class DeferredWrites {
     return length;
   }
 
-  /** Whether the batch is full, so that no further chunk may be accepted before {@link execute}. */
+  /** While the batch is full, no further chunk may be accepted before {@link execute}. */
   get isFull(): boolean {
     return this.length >= this.client.server.knobs.streamBatchBytes;
   }
 
-  /** Executes the deferred writes. A command that fails does not end the batch, because the later ones are in the AOF too. */
+  /** A command that fails does not end the batch, because the later ones are in the AOF too. */
   readonly execute = (): void => {
     const { client, request, bytes, length } = this;
     if (length === 0) return;

@@ -72,16 +72,13 @@ export interface HistoryQuery {
   readonly postponesSync: (reply: string) => boolean;
 }
 
-/** A message for the log. */
 export interface LogMessage {
   readonly level: 'notice' | 'warning';
   readonly text: string;
 }
 
 export type HandshakeStep =
-  /** Wait for the next line. */
   | { readonly kind: 'wait' }
-  /** Send these commands, then wait. */
   | { readonly kind: 'send'; readonly commands: readonly (readonly string[])[] }
   /** The stream continues at the requested offset. `replid` is null if the reply had no replication id. */
   | { readonly kind: 'continue'; readonly replid: ReplicationId | null }
@@ -159,7 +156,7 @@ export class Handshake {
     return { kind: 'send', commands: [['PING']] };
   }
 
-  /** Handles one line from the master, without its line end. Empty lines are keepalives. */
+  /** The line comes without its line end. Empty lines are keepalives. */
   receive(line: string): HandshakeStep {
     const step = this.expected[0];
     if (line === '' && (step !== 'info' || this.info === null)) return WAIT;
@@ -202,7 +199,6 @@ export class Handshake {
     }
   }
 
-  /** PSYNC has been sent, and its reply has not arrived. */
   get hasSentPsync(): boolean {
     return this.expected[0] === 'psync';
   }
@@ -384,7 +380,6 @@ export class Handshake {
   }
 }
 
-/** Compares two replication ids without regard to case. */
 export function isSameHistory(a: string, b: string): boolean {
   return isWord(a, toLowerAscii(b));
 }

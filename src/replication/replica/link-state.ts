@@ -35,7 +35,6 @@ export const STATE_NAMES = {
   closed: 'none',
 } as const;
 
-/** Closes the resources of a former state. */
 export function release(state: LinkState): void {
   switch (state.kind) {
     case 'waiting':

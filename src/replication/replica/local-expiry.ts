@@ -23,7 +23,6 @@ class LocalKeys {
     return this.times.earliestMs <= nowMs ? this.keys[this.times.earliestPosition] : undefined;
   }
 
-  /** The time of a key's next check. */
   timeOf(key: string): number {
     const position = this.positions.get(key);
     return position === undefined ? NEVER : this.times.timeOf(position);

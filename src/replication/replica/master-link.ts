@@ -52,20 +52,18 @@ export interface LinkOwner {
   readonly isSavingDataset: boolean;
   /** Whether the snapshot that the master has announced may replace the dataset now. */
   mayReplaceDataset(position: AnnouncedPosition): boolean;
-  /** The options for the next handshake. `localHost` is this server's address in the connection. */
+  /** @param localHost this server's address in the connection */
   handshakeOptions(localHost: string): HandshakeOptions;
   /**
    * The master has replied to PSYNC; the link has not acted on the reply yet.
    * @returns false when the link has been closed in the meantime
    */
   onPsyncReply(accepted: boolean): boolean;
-  /** The master continues the stream. `replid` is null if the reply had no replication id. */
+  /** @param replid null if the master's reply had no replication id */
   onContinue(replid: ReplicationId | null, connection: Connection): StreamApplier;
-  /** A snapshot begins. */
   beginLoad(frame: PayloadFrame, position: AnnouncedPosition, listener: SnapshotLoadListener): SnapshotLoad;
   /** The snapshot is the dataset now. The stream follows. */
   onLoaded(position: AnnouncedPosition, result: SnapshotLoadResult, connection: Connection): StreamApplier;
-  /** The connection broke while the stream was up. */
   onStreamLost(applier: StreamApplier): void;
 }
 
@@ -122,12 +120,11 @@ export class MasterLink {
     return this.activeCatchUp !== null;
   }
 
-  /** Applies the stream; null while the link is down. */
+  /** Null while the link is down. */
   get applier(): StreamApplier | null {
     return this.state.kind === 'connected' ? this.state.applier : null;
   }
 
-  /** The progress of the snapshot that is being received; null at other times. */
   get progress(): TransferProgress | null {
     return this.state.kind === 'transfer' ? this.state.transfer.progress : null;
   }
@@ -137,7 +134,6 @@ export class MasterLink {
     return this.lastError;
   }
 
-  /** When bytes last arrived from the master. */
   get lastHeardMs(): number {
     return this.lastIoMs;
   }
@@ -157,7 +153,6 @@ export class MasterLink {
     return this.downSinceMs;
   }
 
-  /** Makes the first attempt to connect. */
   start(): void {
     this.attempts.logNotice(`Connecting to MASTER ${this.host}:${this.port}`);
     this.connect();
@@ -170,7 +165,6 @@ export class MasterLink {
     release(state);
   }
 
-  /** Closes the connection and connects again. */
   reconnect(): void {
     this.disconnect(null);
   }
@@ -230,7 +224,6 @@ export class MasterLink {
     this.state = { kind: 'waiting', timer };
   }
 
-  /** Ends the wait for the next attempt. */
   retryNow(): void {
     const { state } = this;
     if (state.kind !== 'waiting') return;

@@ -43,7 +43,6 @@ export interface ReplicaOffsets {
 /** INFO shows offset 1 while the stream cannot be resumed. */
 const NEVER_SYNCHRONISED = 1 as Offset;
 
-/** The components of replication that a replica's role uses. */
 export interface ReplicaRoleContext {
   readonly server: Server;
   readonly history: History;
@@ -165,7 +164,7 @@ export class ReplicaRole implements LinkOwner {
     if (this.link.problem?.kind === 'command-failed') this.link.retryNow();
   }
 
-  /** Closes the link to the master. The dataset and the history do not change. */
+  /** The dataset and the history do not change. */
   close(): void {
     this.link.applier?.finish();
     if (this.link.applier !== null) this.recordStreamEnd(this.link.applier);
@@ -321,7 +320,6 @@ export class ReplicaRole implements LinkOwner {
   }
 }
 
-/** These directives are unset when their value is empty. */
 function nullIfEmpty(text: string): string | null {
   return text === '' ? null : text;
 }

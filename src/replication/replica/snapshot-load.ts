@@ -20,7 +20,7 @@ export interface SnapshotLoadResult {
 export interface SnapshotLoad {
   /** The progress of the load. It counts keys, because most masters do not know the length of a snapshot in advance. */
   readonly pace: Progress;
-  /** Consumes a piece of the snapshot. The buffer may be reused when this method returns. */
+  /** The buffer may be reused when this method returns. */
   push(bytes: Buffer): void;
   /** All bytes were pushed: makes the snapshot the dataset. */
   finish(): void;
@@ -29,7 +29,6 @@ export interface SnapshotLoad {
 }
 
 export interface SnapshotLoadListener {
-  /** The snapshot is the dataset now. */
   onLoaded(result: SnapshotLoadResult): void;
   /** The snapshot could not be stored or read. */
   onFailed(reason: string): void;
@@ -39,12 +38,10 @@ export interface SnapshotLoadListener {
   onBackpressure(paused: boolean): void;
 }
 
-/** A payload that the master has announced. */
 export interface AnnouncedPayload {
   readonly frame: PayloadFrame;
   /** The snapshot has the replication id of the present dataset, which is therefore only out of date. */
   readonly isSameHistory: boolean;
 }
 
-/** Begins the load of a payload whose frame is known. */
 export type BeginSnapshotLoad = (payload: AnnouncedPayload, listener: SnapshotLoadListener) => SnapshotLoad;

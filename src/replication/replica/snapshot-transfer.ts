@@ -63,13 +63,13 @@ export class SnapshotTransfer implements ChannelSink, PayloadSink, SnapshotLoadL
     return { totalBytes: frame?.kind === 'length' ? frame.bytes : 0, receivedBytes, pace: this.load?.pace };
   }
 
-  /** Consumes bytes from the master. The chunk may be reused when this method returns. */
+  /** The chunk may be reused when this method returns. */
   receive(chunk: Buffer): void {
     if (this.isLoading) this.spool.push(chunk);
     else (this.splitter ?? this.framing).push(chunk);
   }
 
-  /** Ends the transfer. The listener is not called afterwards. */
+  /** The listener is not called afterwards. */
   abandon(): void {
     this.isOver = true;
     this.splitter?.stop();

@@ -108,7 +108,6 @@ export class StreamApplier {
     return this.beforeSuspended ?? this.applied;
   }
 
-  /** The offset of the last byte received. */
   get receivedOffset(): Offset {
     return this.received;
   }
@@ -131,7 +130,7 @@ export class StreamApplier {
     return this.received > this.applied && !this.isWaiting;
   }
 
-  /** Consumes a piece of the stream. The chunk may be reused when this method returns. */
+  /** The chunk may be reused when this method returns. */
   feed(chunk: Buffer): void {
     if (this.closed) return;
     this.server.beginTurn();
@@ -141,7 +140,7 @@ export class StreamApplier {
     else if (this.deferred.isFull) this.deferred.execute();
   }
 
-  /** Defers short writes (deferred-writes.ts). Returns the number of bytes that were logged without being executed. */
+  /** Returns the number of bytes that were logged without being executed (deferred-writes.ts). */
   private defer(chunk: Buffer): number {
     const { server, client } = this;
     const isIdle = this.received === this.applied && !this.isWaiting && server.propagation.isEmpty;
@@ -213,7 +212,7 @@ export class StreamApplier {
     }
   }
 
-  /** Ends the stream. Bytes that were not applied are dropped, because the next link requests them again. */
+  /** Bytes that were not applied are dropped, because the next link requests them again. */
   close(): void {
     this.deferred.close();
     if (this.closed) return;
@@ -262,7 +261,7 @@ export class StreamApplier {
     }
   }
 
-  /** Yields to the event loop until the next turn. Returns false if the stream must go on in this turn. */
+  /** Returns false if the stream must go on in this turn. */
   private yieldTurn(): boolean {
     const { pacer, server } = this;
     if (pacer?.mayYield() !== true || server.suspension.isActive) return false;

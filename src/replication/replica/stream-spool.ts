@@ -12,7 +12,6 @@ const BUSY_WAIT_MS = 10;
 
 export interface SpoolDisk {
   readonly platform: Pick<Platform, 'disk' | 'timers' | 'knobs'>;
-  /** @throws the system's error */
   readonly createFile: () => TemporaryFile;
 }
 

@@ -28,7 +28,7 @@ export interface RewindContext extends SnapshotLoadContext {
   readonly onIdle: () => void;
 }
 
-/** The stage of a rewind. `unloaded`: the server has started without loading its AOF, and waits for a snapshot. */
+/** `unloaded`: the server has started without loading its AOF, and waits for a snapshot. */
 type Stage = 'idle' | 'searching' | 'cutting' | 'loading' | 'unloaded';
 
 export class Rewind {
@@ -82,7 +82,7 @@ export class Rewind {
     persistence.loading.begin(0, false);
   }
 
-  /** A connection attempt has failed. The master may be gone, and the group may need the unloaded AOF after all. */
+  /** The master may be gone, so the group may need the unloaded AOF after all. */
   onAttemptFailed(): void {
     if (this.stage !== 'unloaded') return;
     this.context.server.log.notice("The master's snapshot did not arrive. Loading the AOF.");
@@ -97,7 +97,7 @@ export class Rewind {
     this.context.persistence.loading.end();
   }
 
-  /** The history query for a handshake; null if this server could not rewind anyway. */
+  /** Null if this server could not rewind anyway. */
   historyQuery(position: PositionMark | null): HistoryQuery | null {
     if (!this.isPossible) return null;
     return {
@@ -109,7 +109,7 @@ export class Rewind {
     };
   }
 
-  /** Whether this server can rewind. A writable replica cannot, because its AOF has writes that are in no history. */
+  /** A writable replica cannot rewind, because its AOF has writes that are in no history. */
   private get isPossible(): boolean {
     const { server, persistence } = this.context;
     const group = this.context.group();
@@ -122,10 +122,7 @@ export class Rewind {
     return this.isPossible && offer.isValidFor(record?.group, promised) && offer.supersedes(history.term);
   }
 
-  /**
-   * Whether the rewind may start now. It waits while an earlier durability claim may still be on disk, because the truncation could falsify
-   * that claim.
-   */
+  /** The rewind waits while an earlier durability claim may still be on disk, because the truncation could falsify that claim. */
   private get isReady(): boolean {
     const { suspension, shutdown } = this.context.server;
     return (

@@ -99,7 +99,7 @@ export class GroupSwitchover implements SwitchoverStrategy {
     signalProgress();
   }
 
-  /** Takes the next step. Called after responses, acknowledgements and timers. */
+  /** Called after responses, acknowledgements and timers. */
   onProgress(): void {
     const { attempt } = this;
     if (attempt === null) return;
@@ -283,7 +283,7 @@ export class GroupSwitchover implements SwitchoverStrategy {
     return new Map(lagging.map(({ name }) => [name, offset]));
   }
 
-  /** Whether a live replica still lacks writes. Sentinels that have missed the switchover may still promote any replica that is alive. */
+  /** Sentinels that have missed the switchover may still promote any live replica, so none may lack writes. */
   private isAnyLagging({ lagging, successors }: Attempt): boolean {
     return successors.all.some(({ name, link }) => {
       const offset = lagging.get(name);

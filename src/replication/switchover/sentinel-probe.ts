@@ -35,7 +35,7 @@ export class SentinelProbe {
     });
   }
 
-  /** The detected kind. `own`: Vedette's sentinels. `none`: no sentinel is connected. `open`: not known yet. */
+  /** `own`: Vedette's sentinels. `none`: no sentinel is connected. `open`: not known yet. */
   get result(): 'own' | 'stock' | 'none' | 'open' {
     return this.connected.length === 0 ? 'none' : (this.kind ?? 'open');
   }

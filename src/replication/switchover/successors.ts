@@ -31,7 +31,6 @@ export interface Successor {
   priority: number | null;
   /** The replica's `durable-handicap`; lower is better. */
   electionPenalty: number;
-  /** Why the replica cannot take over; null if nothing blocks it. */
   blocker: string | null;
   /** When the replica last had a link to this server. */
   linkedMs: number;
@@ -82,7 +81,6 @@ export class Successors {
     return this.all.filter(({ blocker }) => blocker === null);
   }
 
-  /** The reasons against the replicas, for the log. */
   get blockersText(): string {
     return this.all.map(({ name, blocker }) => `${name} ${blocker ?? 'has not caught up'}`).join(', ');
   }

@@ -39,7 +39,6 @@ export function configHandler(sentinel: Settings, onSet: OnSet): CommandHandler 
   };
 }
 
-/** How a setting is shown, checked and applied. */
 interface Setting {
   readonly name: string;
   readonly get: (sentinel: Settings) => string;

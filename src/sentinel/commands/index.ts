@@ -11,7 +11,6 @@ import { inspectionSubcommands } from './inspection.js';
 import { monitoringSubcommands } from './monitoring.js';
 import { proveSubcommand } from './prove.js';
 
-/** Declares the commands of `sentinel` for its server. */
 export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
   const subcommands = [
     ...inspectionSubcommands(sentinel),

@@ -169,7 +169,7 @@ function failoverState(master: MonitoredMaster): string {
   return master.leadership === null ? CANDIDATE_STATE_NAME : STATE_NAMES[master.leadership.stage];
 }
 
-/** The flags of an instance, in the order of Redis's flag bits. */
+/** The flags are in the order of Redis's flag bits. */
 function flagsOf(sentinel: Sentinel, instance: WatchedInstance): string[] {
   const flags: [string, boolean][] = [
     ['s_down', instance.suspected],

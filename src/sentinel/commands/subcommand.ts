@@ -7,7 +7,6 @@ import type { Sentinel } from '../sentinel.js';
 export const NO_SUCH_MASTER = 'ERR No such master with that name';
 export const SAVE_FAILED = 'ERR Failed to save config file. Check server logs.';
 
-/** Declares a group of subcommands for a sentinel. */
 export type SubcommandGroup = (sentinel: Sentinel) => CommandSpec[];
 
 /** The syntax, the arity and the summary of each subcommand. */
@@ -70,7 +69,7 @@ const SUBCOMMANDS = {
 
 export type SubcommandName = keyof typeof SUBCOMMANDS;
 
-/** Declares a subcommand. All of them have the flag `admin`, as in Redis. */
+/** Every subcommand has the flag `admin`, as in Redis. */
 export function subcommand(name: SubcommandName, handler: CommandHandler): CommandSpec {
   const [syntax, arity, summary] = SUBCOMMANDS[name];
   return { name, syntax, summary, since: '2.8.4', group: 'sentinel', arity, flags: ['admin'], handler };
@@ -119,7 +118,6 @@ export function replyWhenReady<Outcome>(
   );
 }
 
-/** Saves the configuration, then replies OK or an error. */
 export function okWhenSaved(client: Client, sentinel: Sentinel): void {
   replyWhenReady<boolean>(
     client,

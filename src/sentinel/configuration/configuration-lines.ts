@@ -46,7 +46,6 @@ function globalLines({ myId, currentEpoch, options }: SentinelConfiguration): Op
   ];
 }
 
-/** The options whose lines belong to one master. */
 const MASTER_OPTIONS: readonly string[] = [
   'monitor',
   ...MASTER_SETTINGS.flatMap(({ name, readLine }) => (readLine === null ? [] : [name])),
@@ -86,7 +85,6 @@ function addMasterLines(all: OptionLines[], master: MasterConfiguration): void {
   add(RENAMED_COMMANDS.name, RENAMED_COMMANDS.lines(settings));
 }
 
-/** Formats a value as one argument of a line, quoted if necessary. */
 function quotedArg(value: string | number | bigint): string {
   return quoteArg(String(value));
 }

@@ -32,7 +32,6 @@ export class ConfigurationStore {
   #next: SaveCallback[] | null = null;
   /** The writes under way, oldest first. */
   readonly #underWay: Write[] = [];
-  /** The state in the file; null before the first successful write. */
   #saved: PersistentState | null = null;
   /** The state of the last write, if that failed. */
   #refused: PersistentState | null = null;

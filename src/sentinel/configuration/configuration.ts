@@ -68,7 +68,6 @@ export function defaultOptions(): SentinelOptions {
   };
 }
 
-/** The context for reading the lines. */
 export interface ReadingContext {
   readonly periods: Periods;
   readonly isExecutable: ExecutableCheck;

@@ -29,10 +29,8 @@ export interface MasterSettings {
   readonly renamedCommands: Map<string, string>;
 }
 
-/** Whether the file at a path can be run. */
 export type ExecutableCheck = (path: string) => boolean;
 
-/** Why SENTINEL SET rejects values: one of them is `invalid`, or another error. */
 export type SetError = { readonly invalid: string } | { readonly error: string };
 
 export interface SetContext {

@@ -27,17 +27,14 @@ export interface Disclosure {
   readonly configuration?: DisclosedConfiguration;
 }
 
-/** The address of a master with its configuration epoch. */
 export interface DisclosedConfiguration {
   readonly master: string;
   readonly address: InstanceAddress;
   readonly epoch: Epoch;
 }
 
-/** For messages that contain nothing of the persistent state. */
 export const NO_DISCLOSURE: Disclosure = {};
 
-/** Whether `state` includes everything that a message discloses. */
 export function includesDisclosure(
   state: PersistentState,
   { epoch, vote, configuration }: Disclosure,

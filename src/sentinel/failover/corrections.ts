@@ -27,12 +27,9 @@ export interface CorrectionFacts {
   readonly masterIsSane: boolean;
   readonly reportedRole: 'master' | 'replica';
   readonly reportedRoleSinceMs: number;
-  /** The replica reports the monitored master as its master. */
   readonly followsMaster: boolean;
   readonly masterSinceMs: number;
-  /** When the replica was last suspected; null for never. */
   readonly lastSuspectedMs: number | null;
-  /** When the replica was last corrected; null for never. */
   readonly lastCorrectedMs: number | null;
   /**
    * This sentinel has replaced the server as master because it had lost its data. Until it follows the new master, clients may write to it.
@@ -94,7 +91,6 @@ export function correctionFor(
   return { kind: 'fix-slave-config', fromMs: waitEndMs(facts, facts.masterSinceMs, waitMs) };
 }
 
-/** Whether the correction is permitted now. */
 export function mayCorrectNow(facts: CorrectionFacts, fromMs: number): boolean {
   return facts.masterIsSane && facts.nowMs > fromMs;
 }

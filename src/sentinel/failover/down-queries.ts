@@ -22,7 +22,6 @@ export interface DownResponse {
   readonly epoch: Epoch;
 }
 
-/** The components of the sentinel that the down queries use. */
 export type QueryContext = Pick<
   Sentinel,
   | 'checkNow'
@@ -46,7 +45,6 @@ export type QueryContext = Pick<
 export class DownQueries {
   constructor(private readonly sentinel: QueryContext) {}
 
-  /** Queries a peer about the master if that is due. */
   runDue(peer: Peer, nowMs: number): void {
     const dueMs = this.dueMs(peer);
     if (dueMs !== null && nowMs >= dueMs && peer.link.isUp && !peer.isQueryPending)
@@ -78,7 +76,6 @@ export class DownQueries {
     }
   }
 
-  /** Asks all connected peers for their votes. */
   requestVotes(master: MonitoredMaster, epoch: Epoch): void {
     const nowMs = this.sentinel.nowMs();
     for (const peer of master.peers.values()) if (peer.link.isUp) this.#sendQuery(peer, epoch, nowMs);
@@ -113,10 +110,7 @@ export class DownQueries {
     peer.prompted = false;
   }
 
-  /**
-   * Handles a peer's reply.
-   * @param about the server in the query; if the master has changed since, only the vote counts
-   */
+  /** @param about the server in the query; if the master has changed since, only the vote counts */
   #onReply(peer: Peer, about: InstanceAddress, votingEpoch: Epoch | null, reply: Reply): void {
     const { master } = peer;
     const isAboutMaster = master.findServer(about) === master;

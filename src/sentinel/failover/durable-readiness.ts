@@ -16,7 +16,7 @@ export interface DurableReadiness {
   readonly remarks: readonly string[];
 }
 
-/** The failover readiness of a durable group; null for a non-durable one. */
+/** Null for a non-durable group. */
 export function durableReadiness(
   master: MonitoredMaster,
   { ranked, refused }: Ranking,
@@ -87,7 +87,7 @@ function latestReport(master: MonitoredMaster): Pick<DurableReport, 'members' | 
   return latest?.durable ?? UNKNOWN_GROUP;
 }
 
-/** Whether `a` has a later membership record than `b`. The members also change within a term, and then the newer INFO decides. */
+/** The members also change within a term, and in that case the newer INFO decides which record is later. */
 function hasLaterRecord(a: MonitoredMaster | Replica, b: MonitoredMaster | Replica | null): boolean {
   if (a.durable === null || a.durable.members === 0) return false;
   if (b === null || b.durable === null) return true;

@@ -50,7 +50,6 @@ const EPOCH_SHARING_MS = 1000;
 /** A master is considered responsive while its oldest pending PING is younger than this. */
 const RESPONSIVE_MS = 250;
 
-/** The components of the sentinel that failovers use. */
 export type FailoverContext = Pick<
   Sentinel,
   | 'downQueries'
@@ -97,7 +96,6 @@ export class FailoverRunner {
     this.#stepLeadership(master, { kind: 'look' });
   }
 
-  /** Passes an input to the election. */
   step(master: MonitoredMaster, input: ElectionInput): void {
     if (!this.sentinel.isWatched(master)) return;
     const actions = master.election.step(input, this.sentinel.nowMs(), this.#electionFacts(master));
@@ -118,12 +116,10 @@ export class FailoverRunner {
     outcome?.(errorText);
   }
 
-  /** As `Election.isCommittedAgainst`, at this moment. */
   isCommittedAgainst(master: MonitoredMaster, candidate: NodeId): boolean {
     return master.election.isCommittedAgainst(candidate, this.sentinel.nowMs(), this.#electionFacts(master));
   }
 
-  /** As {@link rankGroup}, at this moment. */
   ranking(master: MonitoredMaster, acceptsLoss = false): Ranking {
     return rankGroup(master, this.sentinel.nowMs(), acceptsLoss);
   }

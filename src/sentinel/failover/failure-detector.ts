@@ -17,7 +17,7 @@ export class FailureDetector {
   ) {}
 
   /**
-   * Updates the suspicion of an instance. True if it changed.
+   * Returns true if the suspicion has changed.
    * @param readMs the time up to which replies have been read
    */
   updateSuspicion(instance: Instance, master: MonitoredMaster, nowMs: number, readMs: number): boolean {
@@ -40,7 +40,6 @@ export class FailureDetector {
     return true;
   }
 
-  /** Updates the agreement on a master's failure. Returns the change; null without one. */
   updateAgreement(master: MonitoredMaster, nowMs: number): 'reached' | 'lapsed' | null {
     const agreeing = 1 + master.reports.count(nowMs);
     const { quorum } = master.settings;

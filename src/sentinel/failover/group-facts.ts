@@ -7,7 +7,7 @@ import { rankReplicas, type Ranking } from '../../failover/replica-ranking.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import { hasEnoughResponders, rankingIfQuorumResponds } from './durable-readiness.js';
 
-/** The facts for an election. Voters and ranking are computed on use, because most calls need neither. */
+/** Voters and ranking are computed on use, because most calls need neither. */
 export class GroupFacts implements ElectionFacts {
   readonly confirmed: boolean;
   readonly quorum: number;
@@ -88,7 +88,6 @@ export function refusalsOf({ refused }: Ranking): NamedRefusal[] {
   return refused.map(({ replica, refusal }) => ({ replica: replica.name, refusal }));
 }
 
-/** How the new master is installed in a failover of this mode. */
 export function promotionMethodOf(master: MonitoredMaster, mode: ElectionMode): PromotionMethod {
   switch (mode) {
     case 'coordinated':

@@ -8,7 +8,6 @@ import type { MonitoredMaster } from '../instances/master.js';
 import type { Replica } from '../instances/replica.js';
 import type { Sentinel } from '../sentinel.js';
 
-/** The components of the sentinel that a switch of the master uses. */
 export type SwitchContext = Pick<
   Sentinel,
   | 'addReplica'

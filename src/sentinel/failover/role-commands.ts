@@ -131,7 +131,6 @@ const DISCONNECT_COMMANDS: readonly Command[] = [
   ['CLIENT', ['KILL', 'TYPE', 'pubsub']],
 ];
 
-/** @param onRefused called with the error if the server refuses the role */
 function sendRole(
   server: ServerInstance,
   role: readonly string[],

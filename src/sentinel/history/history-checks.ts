@@ -35,7 +35,6 @@ export type HistoryContext = Pick<
 export class HistoryChecks {
   constructor(private readonly sentinel: HistoryContext) {}
 
-  /** Processes the latest INFO of a server. */
   onReport(server: Server): void {
     const master = groupOf(server);
     if (server.role === 'master') this.#onRestart(server);
@@ -45,7 +44,7 @@ export class HistoryChecks {
     this.review(master);
   }
 
-  /** Processes a hello that a server has delivered. Returns whether it is from the group's own sentinels. */
+  /** Returns whether the hello is from the group's own sentinels. */
   onHello(server: Server, hello: Hello): boolean {
     const master = groupOf(server);
     const isOfName = hello.masterName === master.name;

@@ -33,7 +33,6 @@ export function formatHistory(history: SavedHistory): string {
   return HISTORY_PREFIX + JSON.stringify(history);
 }
 
-/** Null for a line that {@link formatHistory} has not written. */
 export function parseHistory(line: string): SavedHistory | null {
   return parseJson(line.slice(HISTORY_PREFIX.length), SAVED_HISTORY);
 }

@@ -15,7 +15,7 @@ export interface InstanceAddress {
   readonly port: number;
 }
 
-/** Makes an address from a host. A name is not resolved yet. */
+/** A host name is not resolved yet. */
 export function addressOf(host: string, port: number): InstanceAddress {
   return { host, ip: isNumericAddress(host) ? host : '', port };
 }
@@ -33,7 +33,6 @@ export function sameAddress(a: InstanceAddress, b: InstanceAddress): boolean {
   return a.port === b.port && (a.host === b.host || (a.ip !== '' && a.ip === b.ip));
 }
 
-/** Whether a reported `host:port` is this address. */
 export function isAddress(address: InstanceAddress, host: string, port: number): boolean {
   return address.port === port && (address.host === host || (address.ip !== '' && address.ip === host));
 }
@@ -43,7 +42,6 @@ export function joinHostPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Reads a port: 0..65535 in decimal digits. Null for any other text. */
 export function parsePort(text: string): number | null {
   if (!/^[0-9]{1,5}$/.test(text)) return null;
   const port = Number(text);

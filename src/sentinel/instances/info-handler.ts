@@ -29,7 +29,6 @@ const SOON_MS = 40;
 
 type Server = MonitoredMaster | Replica;
 
-/** The components of the sentinel that the handling of INFO uses. */
 export type ReportContext = Pick<
   Sentinel,
   | 'addReplica'
@@ -56,7 +55,6 @@ export class InfoHandler {
 
   constructor(private readonly sentinel: ReportContext) {}
 
-  /** Requests INFO if that is due. */
   runDue(server: Server, nowMs: number): void {
     const dueMs = this.dueMs(server);
     if (dueMs !== null && nowMs >= dueMs) this.requestInfo(server);
@@ -98,12 +96,11 @@ export class InfoHandler {
     server.infoWantedMs = Infinity;
   }
 
-  /** Requests INFO unless it was already requested at `sinceMs` or later. */
   requestInfoSince(server: Server, sinceMs: number): void {
     if (server.infoRequestedAtMs < sinceMs) this.requestInfo(server);
   }
 
-  /** Requests INFO a moment later, because the servers of a durable group have work to do between a promotion and the first write. */
+  /** The request is delayed because the servers of a durable group have work to do between a promotion and the first write. */
   requestInfoSoon(server: Server): void {
     server.infoWantedMs = Math.min(server.infoWantedMs, this.sentinel.nowMs() + SOON_MS);
     this.sentinel.rearm(server);

@@ -8,7 +8,6 @@ import { parseDatasetReport, type DatasetReport } from '../history/dataset-repor
 import { parsePort } from './address.js';
 import { parseDurableReport, type DurableReport } from './durable-report.js';
 
-/** A replica in its master's INFO. */
 export interface ListedReplica {
   readonly host: string;
   readonly port: number;

@@ -21,7 +21,6 @@ import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
 import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../periods.js';
 import { TrackedAddress, type NameResolution } from './tracked-address.js';
 
-/** An instance that uses the link. */
 export interface InstanceLinkOwner {
   readonly role: PeerRole;
   /** The silence after which this owner suspects the instance. */
@@ -36,7 +35,6 @@ export interface InstanceLinkOwner {
   linkUp(): void;
   /** A connection was established or lost. */
   linkChanged(): void;
-  /** The instance replied to PING. */
   pinged(response: PingResponse): void;
   helloReceived(payload: string): void;
 }
@@ -84,7 +82,6 @@ const RETURN_WINDOW_MS = 60_000;
 /** A subscription without messages for this many publish periods is dead, because this sentinel's own hellos arrive on it. */
 const SILENT_PUBLISH_PERIODS = 3;
 
-/** The state of one of the two connections. */
 interface Channel {
   link: CommandLink | null;
   /** When the connection attempt began, or when the connection was established. */
@@ -148,7 +145,7 @@ export class InstanceLink {
     return this.owners.values().next().value === owner;
   }
 
-  /** Removes an owner. A link without owners is closed. */
+  /** A link without owners is closed. */
   release(owner: InstanceLinkOwner): void {
     const wasRunning = this.isRunBy(owner);
     this.owners.delete(owner);
@@ -307,7 +304,6 @@ export class InstanceLink {
     this.#expectedBackUntilMs = this.#dependencies.clock.monotonicMs() + RETURN_WINDOW_MS;
   }
 
-  /** Closes the link for good. */
   close(): void {
     this.#closed = true;
     this.target.close();

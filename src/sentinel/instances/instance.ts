@@ -13,7 +13,6 @@ import type { MonitoredMaster } from './master.js';
 import type { Peer } from './peer.js';
 import type { Replica } from './replica.js';
 
-/** All kinds of instances. */
 export type WatchedInstance = MonitoredMaster | Replica | Peer;
 
 export function groupOf(instance: WatchedInstance): MonitoredMaster {
@@ -82,12 +81,10 @@ export abstract class Instance implements InstanceLinkOwner {
     return announcedHost(this.address, this.watcher.options.announceHostnames);
   }
 
-  /** How events name the instance. */
   get reference(): PeerReference {
     return { role: this.role, name: this.name, host: this.host, port: this.address.port };
   }
 
-  /** Sends a command as {@link InstanceLink.send} does. */
   send(
     name: string,
     args: readonly string[],
@@ -97,7 +94,7 @@ export abstract class Instance implements InstanceLinkOwner {
     return this.link.send(name, args, discloses, callback);
   }
 
-  /** Replaces the link. A link without owners is closed. */
+  /** The former link is closed if it has no owner left. */
   useLink(link: InstanceLink): void {
     if (link === this.link) return;
     this.releaseLink();
@@ -105,7 +102,6 @@ export abstract class Instance implements InstanceLinkOwner {
     link.owners.add(this);
   }
 
-  /** Gives up the link, because the instance is no longer watched. */
   releaseLink(): void {
     this.link.release(this);
   }

@@ -10,7 +10,6 @@ import type { Sentinel } from '../sentinel.js';
 /** How many characters of this sentinel's id are in the names of its connections. */
 const CLIENT_NAME_ID_LENGTH = 8;
 
-/** The components of the sentinel that links use. */
 export type LinkContext = Pick<
   Sentinel,
   'config' | 'log' | 'masters' | 'myId' | 'network' | 'periods' | 'platform' | 'resolver' | 'store'
@@ -19,7 +18,6 @@ export type LinkContext = Pick<
 export class LinkFactory {
   constructor(private readonly sentinel: LinkContext) {}
 
-  /** Makes a link to a master or replica. */
   toServer(address: InstanceAddress, settings: MasterSettings): InstanceLink {
     return this.#open(address, settings, { subscribes: true, credentials: () => serverAuth(settings) });
   }
@@ -34,12 +32,12 @@ export class LinkFactory {
     return this.#open(address, settings, { subscribes: false, credentials: () => null });
   }
 
-  /** Reconnects to a master and its replicas after a change of credentials. */
+  /** Called after a change of credentials. */
   reconnectServers(master: MonitoredMaster): void {
     for (const server of [master, ...master.replicas.values()]) server.link.reconnect(0);
   }
 
-  /** Reconnects to all sentinels after a change of credentials. */
+  /** Called after a change of credentials. */
   reconnectPeers(): void {
     const links = new Set<InstanceLink>();
     for (const master of this.sentinel.masters.values()) {

@@ -97,7 +97,6 @@ export class MonitoredMaster extends ServerInstance {
     return this.settings.downAfterMs;
   }
 
-  /** This master and its replicas. */
   get servers(): (MonitoredMaster | Replica)[] {
     return [this, ...this.replicas.values()];
   }
@@ -316,7 +315,6 @@ export class MonitoredMaster extends ServerInstance {
     return sameAddress(this.address, address) && !isReplicasHost ? this : replica;
   }
 
-  /** Whether this server reports `address` as its master. */
   follows(address: InstanceAddress): boolean {
     const { followed } = this;
     return (
@@ -381,7 +379,6 @@ export class MonitoredMaster extends ServerInstance {
     return this.rebootedSinceMs + rebootDownAfterMs;
   }
 
-  /** The limits for promoting a replica now. */
   eligibilityLimits(nowMs: number): EligibilityLimits {
     const { pingMs, infoMs } = this.periods;
     // In TILT mode, and if the master has become a replica, it is suspected much later than its replicas lose their links.

@@ -35,7 +35,6 @@ export class Peer extends Instance {
   lastHelloReceivedMs: number;
   /** When the peer was last queried about the master; null if it was not during this suspicion. */
   queriedAtMs: number | null = null;
-  /** A reply to a down query is pending. */
   isQueryPending = false;
   /** The peer has queried this sentinel, so its own opinion may have changed, and it is queried soon. */
   prompted = false;
@@ -84,7 +83,6 @@ export class Peer extends Instance {
     return id;
   }
 
-  /** This peer as a voter. */
   get elector(): Elector {
     return {
       id: this.runId,

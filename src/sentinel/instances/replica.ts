@@ -22,7 +22,6 @@ export class Replica extends ServerInstance {
 
   priority = DEFAULT_PRIORITY;
   announced = true;
-  /** The replica's `availability-zone`; empty if it has none. */
   zone = '';
   /** The master that the replica reports; empty while unknown. */
   masterHost = '';

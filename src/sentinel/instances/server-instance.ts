@@ -6,7 +6,6 @@ import type { DurableReport } from './durable-report.js';
 import type { InfoReport } from './info-report.js';
 import type { InstanceLink } from './instance-link.js';
 
-/** The role that a server reports. */
 export type ReportedRole = 'master' | 'replica';
 
 export abstract class ServerInstance extends Instance {
@@ -24,19 +23,16 @@ export abstract class ServerInstance extends Instance {
   infoRefusedMs: number | null = null;
   /** When to request INFO before the period is over. */
   infoWantedMs = Infinity;
-  /** The number of INFO replies received so far. */
   reportNumber = 0;
   /** The role in the last INFO reply, and since when the server has reported it. */
   reportedRole: ReportedRole;
   reportedRoleSinceMs: number;
   /** When the server was found restarted; null once it has replied PONG since. */
   rebootedSinceMs: number | null = null;
-  /** The server's replication offset. */
   offset = 0n;
   /** The server's state in a durable group; null if it is not in durable mode. */
   durable: DurableReport | null = null;
   dataset: DatasetReport | null = null;
-  /** The replicas in the server's last INFO. */
   listedReplicas: InfoReport['replicas'] = [];
   /** When the first INFO on the present connection came; null before that, when another process may have the address. */
   identifiedSinceMs: number | null = null;

@@ -4,10 +4,9 @@ import type { InstanceAddress } from './address.js';
 import { STALE_NAME_MS } from './resolver.js';
 
 export interface NameResolution {
-  /** Resolves the host of an address. Calls back with null if that fails. */
+  /** Calls back with null if the look-up fails. */
   readonly resolve: (address: InstanceAddress, callback: (resolved: InstanceAddress | null) => void) => void;
   readonly checkName: (address: InstanceAddress, onMoved: () => void) => void;
-  /** The number of monitored masters. */
   readonly masterCount: () => number;
 }
 

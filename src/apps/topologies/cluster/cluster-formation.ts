@@ -57,7 +57,7 @@ export async function formCluster(
 
 type Pair = readonly [Member, Member];
 
-/** Introduces all nodes to each other. Resolves when each node knows every other one. */
+/** Resolves when each node knows every other one. */
 export async function introduceAll(
   platform: Pick<Platform, 'timers' | 'clock'>,
   nodes: readonly Member[],
@@ -101,7 +101,7 @@ async function meet(node: Member, other: Member): Promise<void> {
   await node.call('CLUSTER', 'MEET', host, String(port));
 }
 
-/** Makes the node a replica. Returns the error of a refusal, or null. A node refuses until it has learned that the target is a master. */
+/** Makes the node a replica; returns the error if it refuses. A node refuses until it has learned that the target is a master. */
 async function replicationRefusal(replica: Member, masterId: string): Promise<string | null> {
   try {
     await replica.call('CLUSTER', 'REPLICATE', masterId);

@@ -29,21 +29,16 @@ export async function clusterProblem(
   return shardsProblem(nodes, views[0]!);
 }
 
-/**
- * A node's view of the cluster, with the node's own address filled in, because a node may learn it only from
- * another node.
- */
+/** Fills in the node's own address, because a node may learn that address only from another node. */
 export async function viewOf(node: Member): Promise<NodeView[]> {
   const view = parseClusterNodes(String(await node.call('CLUSTER', 'NODES')));
   return view.map((seen) => (seen.flags.has('myself') ? { ...seen, address: node.address } : seen));
 }
 
-/** A field of CLUSTER INFO. */
 export async function clusterInfo(node: Member, field: string): Promise<string | undefined> {
   return infoFields(await node.call('CLUSTER', 'INFO')).get(field);
 }
 
-/** The member that has the address of a node in a view. */
 export function memberOf(nodes: readonly Member[], view: NodeView): Member | undefined {
   return nodes.find(({ address }) => address.port === view.address?.port);
 }

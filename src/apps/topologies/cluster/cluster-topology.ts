@@ -44,7 +44,6 @@ export interface ClusterTopologySettings extends TopologySettings {
   readonly kept?: SavedCluster;
 }
 
-/** Difference between the ports of a node and of its cluster bus. */
 export const BUS_PORT_DISTANCE = 10_000;
 const NODE_TIMEOUT_MS = 1000;
 const NODE_TIMEOUT = 'cluster-node-timeout';
@@ -141,10 +140,7 @@ export class ClusterTopology extends Topology {
     await waitUntil(this.platform, limitMs, () => clusterProblem(this.nodes, masters));
   }
 
-  /**
-   * The running node that serves a slot by its own view. If two nodes claim the slot, it is the one with the
-   * greater epoch. Null if no node does.
-   */
+  /** The running node that claims a slot; the one with the greater epoch if two do. Null if no node does. */
   async ownerOf(slot: number): Promise<Member | null> {
     let owner: { readonly node: Member; readonly configEpoch: number } | null = null;
     for (const node of this.nodes.filter(({ state }) => state === 'running')) {
@@ -251,10 +247,7 @@ export class ClusterTopology extends Topology {
   }
 }
 
-/**
- * Chooses the ports.
- * @throws LabError PORT_IN_USE with all ports that are in use, before anything is started
- */
+/** @throws LabError PORT_IN_USE with all ports that are in use, before anything is started */
 async function choosePorts(
   platform: Platform,
   options: ClusterTopologySettings,
@@ -273,7 +266,6 @@ async function choosePorts(
   return ports;
 }
 
-/** These ports and those of their cluster buses. */
 export function withBuses(ports: readonly number[]): number[] {
   return [...ports, ...ports.map((port) => port + BUS_PORT_DISTANCE)];
 }

@@ -6,7 +6,6 @@ interface Partition {
   readonly right: ReadonlySet<Party>;
 }
 
-/** The network to which the faults apply. */
 export interface FaultyNetwork {
   apply(rule: LinkRule): void;
 }
@@ -50,7 +49,6 @@ export class LinkFaults implements LinkRule {
     );
   }
 
-  /** Ends the faults that were applied to this party. */
   healParty(party: Party): void {
     this.partitions = this.partitions.filter(({ left }) => !left.has(party));
     this.delays.delete(party);

@@ -7,7 +7,6 @@ export interface Roles {
    * @throws LabError NOT_READY if there is none now
    */
   master(key: string): Promise<Member>;
-  /** All present masters. */
   masters(): Promise<readonly Member[]>;
   replicasOf(master: Member): Promise<readonly Member[]>;
   /** Records the current masters, to recognise the next failover. */

@@ -19,7 +19,7 @@ export async function membersOf(control: TopologyControl, targets: readonly stri
   return [...new Set(members)];
 }
 
-/** Like {@link membersOf}, and `clients` stands for all programs that are no members. */
+/** Like {@link membersOf}, but also accepts `clients`, which stands for all processes that are not members. */
 export async function partiesOf(control: TopologyControl, targets: readonly string[]): Promise<Party[]> {
   const members = await membersOf(
     control,

@@ -50,7 +50,6 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
     this.timeline = components.timeline;
   }
 
-  /** The reset that is in progress, or null. */
   get runningReset(): Promise<void> | null {
     return this.resetting;
   }
@@ -165,7 +164,7 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
     this.record({ fault: 'switchover', member: master.name });
   }
 
-  /** Resolves with the master that has replaced the last reported one, also before the call. @throws LabError NOT_READY */
+  /** Resolves with the successor of the last reported master, even if the failover preceded the call. @throws LabError NOT_READY */
   async waitForFailover(limitMs = this.components.failoverLimitMs): Promise<Member> {
     let successor: Member | null = null;
     await this.wait(limitMs, async () => {

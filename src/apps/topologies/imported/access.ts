@@ -24,7 +24,6 @@ export function lastValue(lines: readonly LineArgs[], ...first: LineArgs): strin
   return lines.findLast((args) => first.every((word, index) => args[index] === word))?.at(-1);
 }
 
-/** Whether a connection without a login is refused. */
 export function needsLogin(lines: readonly LineArgs[]): boolean {
   const rules = defaultRules(lines);
   if (rules === undefined) return (lastValue(lines, 'requirepass') ?? '') !== '';

@@ -43,7 +43,6 @@ export function isAllowed(name: DirectiveName): boolean {
 /** The settings of a monitored master that only Vedette's sentinels have. */
 export const VEDETTE_MASTER_SETTINGS: readonly string[] = ['down-when-refused', 'forget-after-milliseconds'];
 
-/** The allowed `sentinel` lines about one master. */
 export const ALLOWED_MASTER_SETTINGS: readonly string[] = [
   'auth-pass',
   'auth-user',
@@ -56,7 +55,6 @@ export const ALLOWED_MASTER_SETTINGS: readonly string[] = [
   ...VEDETTE_MASTER_SETTINGS,
 ];
 
-/** The other allowed `sentinel` lines. */
 export const ALLOWED_SENTINEL_SETTINGS: readonly string[] = ['sentinel-user', 'sentinel-pass'];
 
 /** Whether a topology needs this command to start and be observed, so that `rename-command` must not remove it. */

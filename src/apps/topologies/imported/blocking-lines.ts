@@ -56,7 +56,7 @@ export async function findBlockingLines(
   });
 }
 
-/** The error of a failed start or switchover, with the lines that explain it. */
+/** Adds the configuration lines that explain a failed start or switchover to its error. */
 export async function withBlockingLines(
   error: unknown,
   sources: Sources | undefined,

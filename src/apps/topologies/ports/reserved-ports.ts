@@ -76,7 +76,7 @@ export class ReservedPorts {
     return companionDistance === 0 || isPortFree(platform, HOST, port + companionDistance);
   }
 
-  /** Locks a block and returns its ports. */
+  /** Returns the ports of the locked block. */
   private async lockBlock(companionDistance: number): Promise<number[]> {
     const blocks = this.blocksFor(companionDistance);
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {

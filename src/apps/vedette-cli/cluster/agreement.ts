@@ -49,10 +49,7 @@ export async function waitForJoin(session: ClusterSession, nodes: readonly Clust
   report.line();
 }
 
-/**
- * Waits after a change until all nodes agree, so that later commands see a consistent cluster. Returns false after a
- * timeout.
- */
+/** Waits after a change, so that later commands see a consistent cluster. Returns false after a timeout. */
 export function waitForAgreement(session: ClusterSession, nodes: readonly ClusterNode[]): Promise<boolean> {
   return waitFor(session, SETTLE_LIMIT_MS, () => nodesAgree(nodes));
 }

@@ -21,7 +21,6 @@ const MAX_CONCURRENT_COUNTS = 32;
 /** Matches a refusal by the target, for example because it already has keys of a slot. */
 const REFUSED = /^the target refused: /;
 
-/** Slots of one source for one target. */
 interface SlotBatch {
   readonly source: ClusterNode;
   readonly target: ClusterNode;
@@ -63,7 +62,7 @@ export async function moveSlotsAtomically(
   return left.flat();
 }
 
-/** Detects a node's protocol for atomic slot migration; null if it has none. Source and target must have the same protocol. */
+/** Null if the node has no protocol for atomic slot migration. Source and target must have the same protocol. */
 async function detectMigrationProtocol(node: ClusterNode): Promise<string | null> {
   const reply = await node.request('CLUSTER', 'GETSLOTMIGRATIONS');
   if (reply instanceof ReplyError) return null;

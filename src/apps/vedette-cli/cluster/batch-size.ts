@@ -6,12 +6,9 @@
 /** The initial and smallest number, as in redis-cli. */
 const MIN_KEYS = 10;
 const MAX_KEYS = 200;
-/** A batch that took less time may grow. */
+/** The batch size may grow after a batch that took less than this. */
 const GROW_BELOW_MS = 5;
-/**
- * A batch that took longer shrinks, but never below redis-cli's number, because on a busy machine every batch is
- * slow.
- */
+/** The batch size shrinks after a slower batch, but never below redis-cli's, because on a busy machine every batch is slow. */
 const SHRINK_ABOVE_MS = 15;
 
 export class BatchSize {

@@ -124,7 +124,6 @@ async function findMultipleOwners(cluster: Cluster): Promise<Map<number, Cluster
   return found;
 }
 
-/** Counts the keys of each of these slots on a node. */
 export async function countKeys(
   node: ClusterNode,
   slots: readonly number[],

@@ -51,7 +51,7 @@ export class Cluster {
     return node?.isMaster === true ? node : null;
   }
 
-  /** The master with the fewest replicas; the first one if several have the same number. */
+  /** The first one wins a tie. */
   masterWithFewestReplicas(except: ClusterNode | null = null): ClusterNode {
     const candidates = this.masters.filter((node) => node !== except);
     const [first, ...others] = candidates;
@@ -82,9 +82,7 @@ function mayHaveKeys({ id, masterId, flags, slots }: NodeView, nodes: readonly C
 }
 
 interface Unreachable {
-  /** Messages for the standard error. */
   readonly standardError: readonly string[];
-  /** Messages for the standard output. */
   readonly output: readonly string[];
 }
 

@@ -67,7 +67,6 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   '--cluster-from-pass': (options, value) => (options.fromPassword = bytesFromText(value)),
 };
 
-/** The part of the command line that concerns the cluster manager. */
 export class ClusterCommandLine {
   /** Null when the cluster manager is not used. */
   subcommand: string | null = null;

@@ -15,7 +15,6 @@ export class ClusterManagerError extends Error {
   }
 }
 
-/** A node replied with an error. */
 export class NodeReplyError extends ClusterManagerError {
   override readonly name = 'NodeReplyError';
 
@@ -28,7 +27,6 @@ export class NodeReplyError extends ClusterManagerError {
   }
 }
 
-/** The connection to a node failed or was lost. */
 export class NodeUnreachableError extends ClusterManagerError {
   override readonly name = 'NodeUnreachableError';
 

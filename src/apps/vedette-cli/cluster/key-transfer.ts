@@ -27,7 +27,6 @@ export interface TransferSettings {
   readonly credentials: Credentials;
 }
 
-/** The parts of a node that a move needs. */
 export type MovingNode = Pick<
   ClusterNode,
   | 'id'
@@ -59,7 +58,6 @@ export function keysToMove({ source, slot }: SlotMove): Promise<string[]> {
 }
 
 export class KeyTransfer {
-  /** Each source has its own batch size. */
   private readonly sizes = new Map<MovingNode, BatchSize>();
 
   constructor(
@@ -177,7 +175,6 @@ export class KeyTransfer {
   }
 }
 
-/** The MIGRATE options that authenticate the source at the target. */
 export function migrateCredentials({ username, password }: Credentials): string[] {
   if (password === undefined) return [];
   return username === undefined ? ['AUTH', password] : ['AUTH2', username, password];

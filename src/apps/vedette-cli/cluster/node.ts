@@ -41,7 +41,7 @@ export class ClusterNode {
     busPort: number,
     private readonly connection: ClientConnection,
     private readonly connectAgain: () => Promise<ClusterNode>,
-    /** The user's limit for each reply, which replaces all others; null: none. */
+    /** The user's timeout for each reply, which overrides all other timeouts; null if none was given. */
     private readonly limitMs: number | null,
   ) {
     this.busPort = busPort;
@@ -148,7 +148,6 @@ export class ClusterNode {
     return views.filter((view) => view !== self);
   }
 
-  /** A field of INFO; undefined when it is missing. */
   async info(field: string): Promise<string | undefined> {
     return infoFields(this.required(await this.send(['INFO'], STATE_TIMEOUT_MS))).get(field);
   }
@@ -157,7 +156,6 @@ export class ClusterNode {
     return Number(await this.call('CLUSTER', 'COUNTKEYSINSLOT', String(slot)));
   }
 
-  /** Returns up to `limit` keys of the slot. */
   async keysInSlot(slot: number, limit: number): Promise<string[]> {
     const keys = await this.call('CLUSTER', 'GETKEYSINSLOT', String(slot), String(limit));
     return Array.isArray(keys) ? keys.filter((key) => typeof key === 'string') : [];
@@ -175,7 +173,6 @@ export class ClusterNode {
     await this.call('CLUSTER', 'SETSLOT', String(slot), 'STABLE');
   }
 
-  /** Introduces the node to `other` with CLUSTER MEET. */
   async meet(other: NodeAddress): Promise<void> {
     const { host, port, busPort } = other;
     const isUsualBusPort = busPort === 0 || busPort === port + BUS_PORT_OFFSET;

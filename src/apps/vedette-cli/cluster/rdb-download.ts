@@ -16,7 +16,7 @@ export interface RdbSource {
   readonly host: string;
   readonly port: number;
   readonly credentials: Credentials;
-  /** Limit for connecting and for the node's silence; null: none. */
+  /** The timeout for connecting and for the node's silence; null for no timeout. */
   readonly timeoutMs: number | null;
 }
 
@@ -52,8 +52,7 @@ async function introduce(connection: WireConnection, { username, password }: Cre
     const reply = await connection.ask(['AUTH', ...(username === undefined ? [] : [username]), password]);
     if (reply.type === 'error') throw new Refused(reply.text);
   }
-  // With this option the master does not keep the stream after the snapshot. A master that does not know the option
-  // replies with an error, which is ignored.
+  // With this option the master keeps no stream after the snapshot. The error of a master that lacks the option is ignored.
   await connection.ask(['REPLCONF', 'rdb-only', '1']);
 }
 

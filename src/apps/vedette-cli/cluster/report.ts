@@ -40,7 +40,6 @@ export class Report {
     this.styled('info', text);
   }
 
-  /** Prints to the standard error. */
   standardError(line: string): void {
     this.terminal.writeError(`${line}\n`);
   }

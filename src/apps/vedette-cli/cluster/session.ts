@@ -16,7 +16,7 @@ export interface ClusterSession {
   readonly options: ClusterOptions;
   /** Valid for every node of the cluster. */
   readonly credentials: Credentials;
-  /** Limit for connecting and for each reply; null: only the limits of single commands apply. */
+  /** The timeout for connecting and for each reply; null if only the timeouts of individual commands apply. */
   readonly timeoutMs: number | null;
   /** All connected nodes. They are closed when the subcommand ends. */
   readonly connected: ClusterNode[];

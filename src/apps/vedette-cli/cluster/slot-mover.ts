@@ -36,7 +36,6 @@ const MAX_CONCURRENT_MIGRATES = 3;
  */
 const MAX_CONCURRENT_SLOTS = 16;
 
-/** Some slots could not be moved. */
 export class MoveFailed extends ClusterManagerError {
   override readonly name = 'MoveFailed';
 
@@ -153,7 +152,6 @@ export class SlotMover {
   }
 }
 
-/** A pool of connections to one source. */
 class ConnectionPool {
   private readonly free: MovingNode[];
   private readonly waiting: ((connection: MovingNode) => void)[] = [];
@@ -162,7 +160,6 @@ class ConnectionPool {
     this.free = [...connections];
   }
 
-  /** Waits for a free connection and returns it to the pool when `work` has ended. */
   async use(work: (connection: MovingNode) => Promise<void>): Promise<void> {
     const connection =
       this.free.pop() ?? (await new Promise<MovingNode>((resolve) => this.waiting.push(resolve)));

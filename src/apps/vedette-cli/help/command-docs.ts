@@ -14,13 +14,13 @@ export interface CommandDocs {
   readonly args: readonly CommandArgument[] | null;
 }
 
-/** Parses a reply to COMMAND DOCS in either protocol. Returns null for any other reply. */
+/** Accepts RESP2 and RESP3. Null for a reply that is not that of COMMAND DOCS. */
 export function readCommandDocs(reply: WireReply): CommandDocs[] | null {
   if (reply.type !== 'map' && reply.type !== 'array') return null;
   return fieldsOf(reply).flatMap(([name, docs]) => readCommand(null, name, docs));
 }
 
-/** Sorts commands by name, as redis-cli lists them. */
+/** redis-cli lists commands in this order. */
 export function sortedByName(commands: readonly CommandDocs[]): CommandDocs[] {
   return commands.toSorted((a, b) => compareBytes(a.name, b.name));
 }

@@ -54,7 +54,6 @@ export class CommandHelp {
     return command.args === null ? '' : argumentHint(command.args, known.slice(command.words.length));
   }
 
-  /** The lines to which this line can be completed. */
   completions(line: string): string[] {
     const isHelpRequest = toLowerAscii(line).startsWith('help ');
     const helpStart = isHelpRequest ? /^.{5}[ \t]*/.exec(line)![0] : '';

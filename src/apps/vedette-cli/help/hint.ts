@@ -35,10 +35,7 @@ class ArgumentMatch {
   }
 }
 
-/**
- * Matches words with arguments in order. Returns the number of matched words; 0 when a required argument does not
- * match.
- */
+/** Matches words with arguments in order. Returns the number of matched words; 0 if a required argument does not match. */
 function matchSequence(words: readonly string[], list: readonly ArgumentMatch[]): number {
   let consumed = 0;
   for (let i = 0; i < list.length && consumed < words.length;) {
@@ -154,8 +151,7 @@ function listHint(list: readonly ArgumentMatch[], separator: string): string {
     }
     const end = nextRequired(list, i);
     const group = list.slice(i, end);
-    // Arguments that are partly typed come first. Optional arguments are left out once the required argument after
-    // them is typed.
+    // Partly typed arguments come first. Optional arguments are left out once the required argument after them is typed.
     const begun = group.filter(({ words, isComplete }) => words > 0 && !isComplete);
     const others =
       end === list.length || list[end]!.words === 0 ? group.filter((one) => !begun.includes(one)) : [];

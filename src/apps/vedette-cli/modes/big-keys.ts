@@ -7,7 +7,6 @@ import { databaseSize, KeyspaceWalk } from './keyspace-walk.js';
 import type { Mode, ModeContext } from './mode.js';
 import { ModeServer } from './mode-server.js';
 
-/** Statistics for the keys of one type. */
 interface TypeStatistics {
   readonly name: string;
   /** The command that returns the number of elements; null when there is none. */

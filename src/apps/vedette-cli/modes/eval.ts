@@ -6,7 +6,7 @@ import { CliError } from '../errors.js';
 /** Separates the keys from the other arguments. */
 const SEPARATOR = ',';
 
-/** Builds the EVAL command. @throws CliError when the file cannot be read */
+/** @throws CliError when the file cannot be read */
 export function evalCommand(disk: Disk, path: string, args: readonly string[]): string[] {
   let script;
   try {

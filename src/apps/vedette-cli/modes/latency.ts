@@ -49,7 +49,6 @@ async function measureMs(clock: Clock, work: () => Promise<unknown>): Promise<nu
   return Math.floor(clock.monotonicMs()) - startMs;
 }
 
-/** The measurements of one period. */
 export class LatencySamples {
   private minMs = Infinity;
   private maxMs = 0;

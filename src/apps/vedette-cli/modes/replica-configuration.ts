@@ -2,10 +2,7 @@
 import type { ModeContext } from './mode.js';
 import type { ModeServer } from './mode-server.js';
 
-/**
- * Returns whether the master accepts the option; old masters do not know all options. @throws CliError when the
- * connection is lost
- */
+/** Returns whether the master accepts the option; old masters lack some options. @throws CliError when the connection is lost */
 export async function announce(
   { terminal }: ModeContext,
   server: ModeServer,

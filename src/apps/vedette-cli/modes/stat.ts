@@ -28,7 +28,6 @@ export const stat: Mode = async (context) => {
   }
 };
 
-/** One line of the table. */
 function statLine(info: InfoFields, newRequests: number): string {
   const requests = infoNumber(info, 'total_commands_processed');
   return [

@@ -70,7 +70,6 @@ export async function acceptLoss(
   screen.line(`  vedette restore --from LOCATION ${shortName(member)} --slots ${ranges}`);
 }
 
-/** @throws ServeError */
 async function checkedPlan(access: MemberClient, member: MemberName): Promise<LossPlan> {
   for (let former = new SlotSet(); ; await delay(access.machine.timers, PEER_ROUND_MS)) {
     // This machine may reach members that the named member cannot reach.
@@ -103,7 +102,6 @@ async function expectNoMaster(access: MemberClient, local: LocalView): Promise<v
     );
 }
 
-/** @throws ServeError */
 async function promote(
   access: MemberClient,
   screen: Pick<Screen, 'line'>,

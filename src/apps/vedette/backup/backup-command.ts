@@ -8,7 +8,6 @@ import type { BackupFlags } from './backup-flags.js';
 import { publicKeysOption } from './key-flags.js';
 import { addServerOptions } from './server-flags.js';
 
-/** @param onStatus gets the exit status */
 export function addBackupCommand(
   program: Command,
   platform: Platform,

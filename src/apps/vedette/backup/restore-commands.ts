@@ -11,7 +11,6 @@ import { parseSlots } from './slot-ranges.js';
 
 const NEEDS_BACKUP = ['from', 'toFile', 'dryRun', 'match'];
 
-/** @param onStatus gets the exit status */
 export function addRestoreCommands(
   program: Command,
   platform: Platform,

@@ -9,7 +9,6 @@ export interface Spread {
   readonly worst: number;
 }
 
-/** The fields of a column's results that identify its engine. */
 export function identityOf({
   name,
   product,
@@ -64,7 +63,7 @@ export function spreadOf(
   return middle === null || max === null ? null : { median: middle, worst: max };
 }
 
-/** The time at which a trial first reached a phase; null: it did not. */
+/** Null if the trial never reached the phase. */
 export function firstOf({ phases }: TrialResult, phase: Phase): number | null {
   const times = phases.filter((mark) => mark.phase === phase).map(({ atMs }) => atMs);
   return times.length === 0 ? null : minOf(times);
@@ -95,7 +94,7 @@ export function errorsOf(
   return [...counts].sort(([, a], [, b]) => b - a);
 }
 
-/** `0.08 s`, `1.2 s`, with a space at which no line breaks. */
+/** `0.08 s`, `1.2 s`, with a non-breaking space. */
 export function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(ms < 995 ? 2 : 1)}\u00a0s`;
 }

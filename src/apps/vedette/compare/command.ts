@@ -55,7 +55,6 @@ const DEFAULT_DOWN_AFTER_MS = 1000;
 const DEFAULT_HOLD_MS = 15_000;
 const LIMITS = ['maxPause', 'maxFailed', 'maxLost', 'maxRepeated'] as const;
 
-/** @param onStatus gets the exit status */
 export function addCompareCommand(
   program: Command,
   platform: Platform,

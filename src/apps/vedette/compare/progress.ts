@@ -20,7 +20,6 @@ export interface ProgressState {
   readonly doneMs: number;
   /** The time since the current step began. */
   readonly currentMs: number;
-  /** The description of the current step. */
   readonly description: string;
 }
 
@@ -42,7 +41,6 @@ export class Progress {
       : null;
   }
 
-  /** Begins a step. */
   begin(description: string): void {
     this.current = { description, startMs: this.platform.clock.monotonicMs() };
     this.draw();

@@ -20,7 +20,6 @@ export interface CompareResults {
     readonly downAfterMs: number;
     readonly rate: number;
     readonly clients: number;
-    /** Whether all connections used TLS. */
     readonly tls: boolean;
     /** Present with `--guards`. */
     readonly guards?: boolean;
@@ -31,7 +30,6 @@ export interface CompareResults {
     readonly holdMs?: number;
     /** The command of `--check`. */
     readonly check?: string;
-    /** The limits that were given. */
     readonly limits?: Limits;
     readonly commandLine?: string;
     /** The user's configuration files. */
@@ -65,9 +63,9 @@ export interface ColumnResults {
   readonly variant?: Variant;
   /** The version that the servers report, for example `7.2.0`. Null when the column was skipped. */
   readonly version: string | null;
-  /** The reason why the fault does not apply; null otherwise. */
+  /** Why the fault does not apply to this column; null if it applies. */
   readonly skipped: string | null;
-  /** The reason why a trial could not be made. */
+  /** Why a trial could not be run. */
   readonly problem?: string;
   /** The steps that the configuration implies. */
   readonly budget: readonly BudgetStep[];
@@ -82,10 +80,7 @@ export interface BudgetStep {
 }
 
 export interface TrialResult {
-  /**
-   * For keys of the faulted master: the longest time between two acknowledged writes that ends after the fault. Null
-   * when writes did not become possible again before the trial ended.
-   */
+  /** The longest gap between acknowledged writes to the faulted master's keys that ends after the fault. Null if writes never resumed. */
   readonly windowMs: number | null;
   /** Like `windowMs`, for the keys of other masters; null when there are none (Sentinel). */
   readonly otherKeysWindowMs: number | null;
@@ -147,7 +142,6 @@ export interface Evidence {
   readonly unchecked: Readonly<Partial<Record<Unchecked, number>>>;
   /** Writes that ran without a reply, and whose repetition would look like the program's next write. */
   readonly maybeRepeated: number;
-  /** The name of a command that ran twice. */
   readonly repeatedCommand?: string;
   /** Sentences about the lines of the user's files that have kept the servers from failing over or accepting writes. */
   readonly blockingLines: readonly string[];
@@ -189,7 +183,6 @@ export interface CheckResult {
 export interface ProgramResult {
   /** Null if the program ran until the trial stopped it. */
   readonly exitStatus: number | null;
-  /** Whether the program exited before the trial stopped it. */
   readonly hasExitedEarly?: boolean;
   /** The library names and versions that the program's connections sent with CLIENT SETINFO. */
   readonly libraries?: readonly Library[];

@@ -91,7 +91,7 @@ export interface Program {
 
 export interface CompareSettings {
   readonly faults: readonly Fault[];
-  /** Number of trials for each fault and column. */
+  /** The number of trials for each fault and column. */
   readonly trials: number;
   /** Value of down-after-milliseconds and of cluster-node-timeout. */
   readonly downAfterMs: number;
@@ -108,7 +108,6 @@ export interface CompareSettings {
   /** Compare both modes of {@link Durability}, each with Sentinel and in a cluster. */
   readonly comparesDurability: boolean;
   readonly hasEarlyColumns: boolean;
-  /** All connections of all columns use TLS. */
   readonly hasTls: boolean;
   /** Vedette's members keep `data-loss-guards` on. Default: only durable ones do. */
   readonly hasGuards?: boolean;
@@ -125,7 +124,7 @@ export interface CompareSettings {
 export interface NamedEngine {
   readonly name: 'vedette' | 'stock';
   readonly engine: Engine;
-  /** Only of a stock engine. */
+  /** Set only for a stock engine. */
   readonly product?: Product;
   /** Replaces the name in reports where `stock` would be ambiguous. */
   readonly label?: string;
@@ -203,7 +202,7 @@ export function dividesClients(fault: Fault): boolean {
   return fault === 'partition-master' || fault === 'partition-client';
 }
 
-/** The reason why the fault does not apply to this kind of topology; null: it does. */
+/** Why the fault does not apply to this kind of topology; null if it applies. */
 export function whySkipped(
   fault: Fault,
   { mode, variant }: Pick<Column, 'mode' | 'variant'>,

@@ -1,6 +1,5 @@
 /** Statistics over several trials. */
 
-/** Returns null for an empty list. */
 export function median(numbers: readonly number[]): number | null {
   if (numbers.length === 0) return null;
   const sorted = [...numbers].sort((a, b) => a - b);

@@ -8,7 +8,7 @@ import type { Member, MemberState } from '../../topologies/member.js';
 
 export interface Controlled {
   readonly control: TopologyControl;
-  /** The topology is in a directory of the user, so a reset is refused. */
+  /** Whether the topology's data is in a directory of the user, in which case a reset is refused. */
   readonly keepsData: boolean;
   /** The variables of `--exec`. */
   variables(): Readonly<Record<string, string>>;

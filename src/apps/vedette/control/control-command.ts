@@ -94,7 +94,6 @@ export function addControlCommands(program: Command, platform: Platform, termina
   add('topology', 'print the members with their roles and states');
 }
 
-/** @throws LabError BAD_REQUEST */
 async function send(
   { processes: { environment } }: Platform,
   givenUrl: string | undefined,
@@ -128,7 +127,6 @@ async function send(
   throw new LabError('BAD_REQUEST', result?.error?.message ?? `${base} is not the control of a topology`);
 }
 
-/** Null for a body that is not JSON. */
 function parseResult(body: string): Result | null {
   try {
     return JSON.parse(body) as Result | null;

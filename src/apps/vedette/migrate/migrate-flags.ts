@@ -4,7 +4,7 @@ import type { TlsFlags } from '../tls-flags.js';
 
 export type Step = 'check' | 'follow' | 'copy' | 'verify' | 'cutover' | 'rollback' | 'abort' | 'unfence';
 
-/** The flags of `vedette migrate`. The usual login and TLS flags apply to the target. */
+/** The usual login and TLS flags apply to the target. */
 export interface MigrateFlags extends LoginFlags, TlsFlags {
   readonly from?: string;
   readonly to: string;

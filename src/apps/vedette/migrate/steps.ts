@@ -175,10 +175,7 @@ async function run(
   }
 }
 
-/**
- * Checks whether the target is a clone of another target, which may only leave its migration or begin a new one. Resolves to true for a
- * clone.
- */
+/** Resolves to true if the target is a clone of another target. A clone may only leave its migration or begin a new one. */
 async function admitTarget(
   context: MigrationContext,
   state: TargetState,

@@ -12,7 +12,7 @@ import { retry } from './retry.js';
 import { isNearlyEven, planMoves, shortagesAfter, type Move, type ShardLoad } from './slot-plan.js';
 import { SlotReconciler } from './slot-reconciler.js';
 
-/** The job of an earlier rollout may still be moving slots to the departing shards. Such a move shows within this time. */
+/** The job of an earlier rollout may still be moving slots to the departing shards. Its moves become visible within this time. */
 const QUIET_MS = 5000;
 
 /** @throws ServeError */

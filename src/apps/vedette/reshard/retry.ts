@@ -9,7 +9,7 @@ export const STEP_TIMEOUT_MS = 120_000;
 /** The timeout of steps in which servers load or resynchronize all their data. */
 export const FULL_SYNC_TIMEOUT_MS = 3_600_000;
 
-/** A step cannot succeed yet, and is retried. The message is a clause that can follow the word "because". */
+/** The message is a clause that can follow the word "because". */
 export class RetryableError extends Error {
   override readonly name = 'NotYet';
 }

@@ -70,7 +70,7 @@ export function goalsOfCluster(reports: readonly Report[], future?: readonly Mem
   });
 }
 
-/** For `--cluster`: whether a rollout of this list removes a shard. */
+/** Applies only to `--cluster`. */
 export function removesShards(reports: readonly Report[], future: readonly MemberName[]): boolean {
   return reports.some(({ group }) => group?.layout && leavingShards(group.layout, future).length > 0);
 }

@@ -87,7 +87,7 @@ export function slotCountOf(moves: readonly Move[]): number {
 
 /**
  * The shards that would exceed their limit after the moves. A full shard that gains no slots and keeps its limit is not among them.
- * @param limits by the name of the shard, if the layout changes them
+ * @param limits the new memory limits by shard name, if the layout changes them
  */
 export function shortagesAfter(
   shards: readonly ShardLoad[],

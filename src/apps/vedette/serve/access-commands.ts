@@ -56,7 +56,7 @@ export async function rotateSecret(access: MemberClient, screen: Screen, member:
   screen.line("Rotated the members' secret. The previous one is no longer accepted.");
 }
 
-/** A running rotation does not replace this one, because its new secret may have leaked already. @throws ServeError */
+/** Begins a new rotation after a running one, whose new secret may have leaked already. @throws ServeError */
 async function beginRotation(access: MemberClient, member: MemberName): Promise<void> {
   for (;;) {
     const before = await untilReport(

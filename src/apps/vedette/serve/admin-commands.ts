@@ -31,7 +31,6 @@ export async function startEmpty(access: MemberClient, screen: Screen, member: M
   );
 }
 
-/** @throws ServeError */
 export async function untilReport(
   access: MemberClient,
   member: MemberName,

@@ -32,10 +32,7 @@ export interface LocalIdentity {
   readonly bindHosts: readonly string[];
 }
 
-/**
- * Finds this member's name and addresses. Waits while names do not resolve, because the DNS records of a new machine may appear late.
- * @throws ServeError
- */
+/** Waits while names do not resolve, because the DNS records of a new machine may appear late. @throws ServeError */
 export async function findLocalIdentity(
   platform: Platform,
   flags: ServeFlags,
@@ -181,7 +178,6 @@ async function hostsOfName(
   return `This machine cannot listen on ${addresses.join(' or ')}, the address of ${host}. Waiting for that to change; --bind sets another address to listen on.`;
 }
 
-/** @throws ServeError */
 async function hostsOfFlag(platform: Platform, bind: string, self: MemberName): Promise<string[] | string> {
   const hosts: string[] = [];
   for (const word of splitAddresses(bind)) {

@@ -54,7 +54,7 @@ export function listeningError(
   );
 }
 
-/** Checks that the socket path is unused or stale, because listening replaces whatever is at that path. @throws ServeError */
+/** The path must be unused or a stale socket, because listening replaces whatever is there. @throws ServeError */
 export async function checkSocket({ disk, network }: Platform, path: string): Promise<void> {
   const isInUse = await new Promise<boolean>((resolve) => {
     const ignore = (): void => undefined;

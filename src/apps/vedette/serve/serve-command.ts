@@ -49,7 +49,7 @@ export function addServeCommand(
       ACCESS_GROUP,
     ),
   );
-  // These get no variable, because a member's environment may have one with that name for another command.
+  // These options get no environment variable, because a member's environment may have one with that name for another command.
   const others = proxyOptions.filter(({ long }) => !command.options.some((option) => option.long === long));
   for (const option of others) command.addOption(option.hideHelp());
   addUrlHook(command, platform).action(async (flags: ServeFlags) => {
@@ -85,7 +85,7 @@ export function addServeCommand(
   });
 }
 
-/** The options, grouped by their headings in the help. */
+/** The keys are the headings in the help. */
 function optionGroups(proxyOptions: readonly Option[]): Record<string, Option[]> {
   const shared = (...flags: string[]): Option[] =>
     proxyOptions.filter(({ long = '' }) => flags.includes(long));

@@ -109,7 +109,6 @@ function portsOf({ list }: AccessSettings, self: MemberName): PortKind[] {
   return ['clients', 'http', 'peers', 'server', ...(list.isCluster ? [] : (['sentinel'] as const))];
 }
 
-/** @throws ServeError */
 async function lockDataDirectory(
   { disk, clock, timers }: Platform,
   directory: string,

@@ -25,7 +25,7 @@ export const LAG: Column = {
 };
 export const VERSION: Column = { title: 'VERSION', cell: ({ version }) => version ?? '' };
 
-/** The name, the role and the state are shown even beside the long names of Kubernetes. */
+/** The name, the role and the state are always shown, even with the long host names of Kubernetes. */
 const MIN_COLUMNS = 3;
 
 /** A member's progress and disagreement follow its row. Columns that do not fit are left out, the last ones first. */

@@ -179,7 +179,7 @@ function printCause(
     screen.line(dim(`  ${wrap(describeFact(fact, nowMs), 4, 2)}`));
 }
 
-/** Breaks a long command between its arguments, with shell line continuations. */
+/** Breaks a long command between its arguments. */
 function withLineContinuations(command: string): string {
   const lines = [COMMAND_INDENT.trimEnd()];
   for (const word of command.match(/(?:'[^']*'|\\.|[^ '])+/g) ?? []) {

@@ -12,7 +12,7 @@ export const COUNTER_KEY = 'vedette:counter';
 const INTERVAL_MS = 20;
 
 export interface CounterOutput {
-  /** Shows the current state in one line. */
+  /** Gets the current state as one line. */
   readonly onState: (text: string) => void;
   /** Reports a failover, a gap or an error. */
   readonly onReport: (text: string) => void;

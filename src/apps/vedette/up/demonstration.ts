@@ -24,6 +24,6 @@ export interface Demonstration {
   readyFields(): object;
   /** Prints the addresses, and how to connect. */
   introduce(screen: Screen): void;
-  /** An explanation to print after a member was started again; null: none is needed. */
+  /** An explanation to print after a member has restarted; null if none is needed. */
   explainRestart(member: Member): Promise<string | null>;
 }

@@ -42,7 +42,6 @@ export class EventPrinter {
     });
   }
 
-  /** Prints an explanation below the steps. */
   explain(text: string): void {
     if (!this.screen.isJson) this.screen.indented(text, TIME_WIDTH + 2);
   }

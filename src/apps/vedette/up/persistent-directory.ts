@@ -91,7 +91,7 @@ export class PersistentDirectory {
     }
   }
 
-  /** The token of the process that has the lock; null: the directory is not locked. */
+  /** The token of the process that holds the lock; null if the directory is not locked. */
   private readLockToken(path: string): Promise<string | null> {
     return new Promise((resolve) => {
       let response: string | null = null;

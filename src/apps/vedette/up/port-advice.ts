@@ -25,7 +25,7 @@ export function portsNear(port: number, defaultPort: number): number[] {
   return [...from(port + STEP), ...from(defaultPort)];
 }
 
-/** The first choice whose ports are all free and outside of the range for outgoing connections; null if there is none. */
+/** The first choice whose ports are all free and outside of the ephemeral range; null if there is none. */
 export async function firstUsable<Choice extends PortChoice>(
   platform: Platform,
   choices: readonly Choice[],
@@ -45,7 +45,7 @@ export async function usedOf(platform: Platform, ports: readonly number[]): Prom
   return ports.filter((_, index) => !areFree[index]);
 }
 
-/** A warning if the system may give some of the ports to other programs; null if not, or if no other choice is better. */
+/** A warning if some of the ports are in the ephemeral range; null if none is, or if no other choice is better. */
 export async function ephemeralPortsWarning(
   platform: Platform,
   ports: readonly number[],

@@ -5,10 +5,7 @@ import type { SentinelTopologySettings } from '../../topologies/sentinel-topolog
 import { HOST } from '../../topologies/topology.js';
 import type { UpFlags } from './up-plan.js';
 
-/**
- * The proxy setting for the topology.
- * @throws RangeError if the given port is in use. It is not PORT_IN_USE, because other ports for the members would not help.
- */
+/** @throws RangeError if the given port is in use. It is not PORT_IN_USE, because other ports for the members would not help. */
 export async function proxyFrom(
   platform: Platform,
   { proxy, proxyPort, demo }: UpFlags,

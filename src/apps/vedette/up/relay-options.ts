@@ -24,7 +24,6 @@ export interface RelayFlags {
 export interface Relays {
   /** A network for one start of a topology, which closes it. Empty without relays. */
   newNetwork(): { readonly network?: FaultNetwork };
-  /** The address on which the control listens. */
   readonly controlHost: string;
   /** Whether other machines can connect. */
   readonly isExposed: boolean;

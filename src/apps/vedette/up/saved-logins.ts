@@ -20,7 +20,7 @@ const SAVED_SCHEMA = v.pipe(
   }),
 );
 
-/** Saves the logins of a new topology. @param name distinguishes the topologies in one directory */
+/** @param name distinguishes the topologies in one directory */
 export function saveImportedLogins(
   disk: Disk,
   directory: string,

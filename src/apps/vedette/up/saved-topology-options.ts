@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { LabError } from '../../topologies/errors.js';
 
-/** Whether the user gave the option; false if it has its default. */
+/** False if the option has its value only by default. */
 export function isGiven(command: Command, option: string): boolean {
   return command.getOptionValueSource(option) === 'cli';
 }

@@ -101,7 +101,7 @@ export class ServeGroupTopology extends Topology {
     });
   }
 
-  /** The members' password, whatever the user's variables say. */
+  /** The members' password, which overrides the user's environment variables. */
   get loginFlags(): { readonly password: string } {
     return { password: this.password ?? '' };
   }

@@ -16,7 +16,6 @@ import type { Topology } from '../../topologies/topology.js';
 
 export interface ShardServer extends LocalMember {
   readonly state: MemberState;
-  /** The number of its shard. */
   readonly shard: number;
   readonly member: Member;
   readonly connection: ReusableConnection;

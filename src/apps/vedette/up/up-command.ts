@@ -42,7 +42,6 @@ interface UpServeFlags
 const DIR_HELP = 'keep configuration, logs and data in this directory, and reuse them on the next run';
 const PROXY_PORT_HELP = "the proxy's port; implies --proxy (default: the one below --port, or a free one)";
 
-/** @param onStatus gets the exit status */
 export function addUpCommands(
   upCommand: Command,
   platform: Platform,
@@ -210,7 +209,6 @@ function commonOptions(command: Command): Command {
   return sharedOptions(command);
 }
 
-/** The options of all three commands. */
 function sharedOptions(command: Command): Command {
   return addConfigOption(command)
     .option('--link-faults', 'relay all connections, so that `vedette control` can cut and delay them')

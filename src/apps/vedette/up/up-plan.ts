@@ -30,7 +30,6 @@ export interface UpFlags extends RelayFlags, ConfigurationFiles {
   readonly controlPort?: number;
 }
 
-/** All that a plan needs besides the flags. */
 export interface PlanContext {
   readonly command: Command;
   readonly directory: PersistentDirectory | null;
@@ -38,11 +37,9 @@ export interface PlanContext {
   readonly relays: Relays;
 }
 
-/** The topology to start: its description, and the function that starts it. */
 export interface Plan {
   readonly summary: string;
   /** What `--demo` has switched on. */
   readonly demoNote?: string;
-  /** @param warn prints a warning */
   readonly start: (warn: (text: string) => void) => Promise<Demonstration>;
 }

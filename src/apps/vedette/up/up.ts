@@ -20,7 +20,6 @@ const EXPOSURE_WARNING = 'Warning: other machines can connect, and the servers h
 const URL_NOTICE = 'REDIS_URL names another server, so the command gets the URL of this topology instead.';
 
 export interface UpOptions {
-  /** Describes the topology. */
   readonly summary: string;
   /** What `--demo` has switched on. */
   readonly demoNote?: string | undefined;
@@ -93,8 +92,7 @@ export async function up(
         return await runCommand(platform, command, environment, topology.guard);
       } finally {
         site.close();
-        // Waits for a running reset, which would otherwise start members after the topology is closed. Its failure is reported to its
-        // caller.
+        // Waits for a running reset, which could start members after the topology is closed. The reset's caller gets its failure.
         await Promise.allSettled([site.control.runningReset]);
         demonstration.observer.stop();
       }

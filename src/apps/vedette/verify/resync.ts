@@ -60,7 +60,6 @@ export async function resync(
   return printVerification(screen, verificationOf(results), commandArgs);
 }
 
-/** @throws ServeError */
 async function resyncServer(
   access: MemberClient,
   screen: Screen,
@@ -154,7 +153,6 @@ function syncProblem(info: InfoFields): string | null {
   return info.get('durable_counts') === '1' ? null : 'it is not in sync';
 }
 
-/** @throws ServeError */
 async function call(
   access: MemberClient,
   { name, list, set }: Server,

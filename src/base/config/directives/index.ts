@@ -35,5 +35,4 @@ export const DIRECTIVES = {
 
 export type DirectiveName = keyof typeof DIRECTIVES;
 
-/** The values of all directives by name, with their types: numbers, booleans, string unions, lists. */
 export type ConfigValues = ValuesOf<typeof DIRECTIVES>;

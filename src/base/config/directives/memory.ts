@@ -9,7 +9,7 @@ export const memoryDirectives = {
   maxmemory: memory({ default: 0, min: 0, max: SAFE_MAX }),
   // The servers of a machine share `maxmemory`, so each divides it by this.
   'memory-limit-divisor': integer({ default: 1, min: 1, max: INT_MAX, isInternal: true }),
-  // A master evicts nothing below this, because it may have the data of a larger master.
+  // A master evicts nothing below this size, because it may have inherited the data of a master with more memory.
   'memory-limit-floor': memory({ default: 0, min: 0, max: SAFE_MAX, isLeftOutOfAll: true, isInternal: true }),
   'maxmemory-policy': choice(
     [

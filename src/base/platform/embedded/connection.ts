@@ -14,7 +14,6 @@ import type { EmbeddedLinks } from './embedded-links.js';
 import { Flow, type FlowItem } from './flow.js';
 import { CLIENTS, type Party } from './link-rule.js';
 
-/** The state of the process that the connection needs. */
 export interface ConnectionOwner {
   readonly name: Party;
   readonly isAlive: boolean;
@@ -97,7 +96,6 @@ export class EmbeddedConnection implements Connection {
     return connection;
   }
 
-  /** A connection that the kernel accepted for the process. */
   static accept(owner: ConnectionOwner, links: EmbeddedLinks, accepted: Connection): EmbeddedConnection {
     const connection = new EmbeddedConnection(owner, links, IGNORING_HANDLER, null, (handler) => {
       accepted.handler = handler;
@@ -213,7 +211,6 @@ export class EmbeddedConnection implements Connection {
     return links.rule.delayMs(from, to);
   }
 
-  /** Whether replies on this connection are lost. */
   private get losesReplies(): boolean {
     const { peer, owner, links } = this;
     if (peer === null || !links.isFaulty || !this.appliesFaults) return false;
@@ -228,7 +225,6 @@ export class EmbeddedConnection implements Connection {
     return this.peer !== null;
   }
 
-  /** Handles the events of the real connection. */
   private readonly innerHandler: ConnectionHandler = {
     onConnect: () => {
       this.links.opened(this);
@@ -366,10 +362,7 @@ export class EmbeddedConnection implements Connection {
     this.handler.onClose(error);
   }
 
-  /**
-   * Reads from the real connection only while the process and the link can take the data. Delayed data is collected up
-   * to the size of a socket buffer.
-   */
+  /** Reads only while the process and the link can take the data. Delayed data is collected up to the size of a socket buffer. */
   private updateReading(): void {
     const { inner, owner } = this;
     if (inner === null || this.innerIsClosed) return;

@@ -27,7 +27,6 @@ export class EmbeddedLinks {
     this.apply(OPEN_LINKS);
   }
 
-  /** Closes all connections. */
   close(): void {
     this.rule = OPEN_LINKS;
     for (const connection of [...this.connections]) connection.discard();
@@ -39,7 +38,6 @@ export class EmbeddedLinks {
     this.listeners.set(port, party);
   }
 
-  /** The process that listens at an address, or null if there is none. */
   partyAt(address: Address): Party | null {
     return 'port' in address ? (this.listeners.get(address.port) ?? null) : null;
   }

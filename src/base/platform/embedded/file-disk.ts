@@ -14,7 +14,6 @@ import type {
   OpenMode,
 } from '../platform.js';
 
-/** The parts of the process that the disk needs. */
 export interface FileDiskOwner {
   readonly isAlive: boolean;
   run(code: () => void): void;

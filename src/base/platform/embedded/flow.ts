@@ -33,7 +33,6 @@ export class Flow {
     private readonly deliver: (item: FlowItem) => void,
   ) {}
 
-  /** The number of waiting bytes. */
   get heldBytes(): number {
     return this.bytes;
   }
@@ -80,7 +79,6 @@ export class Flow {
     this.isPumping = false;
   }
 
-  /** Drops the waiting items. */
   clear(): void {
     this.timer?.cancel();
     this.timer = null;

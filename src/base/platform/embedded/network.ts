@@ -13,7 +13,6 @@ import type {
 import { EmbeddedConnection, type ConnectionOwner } from './connection.js';
 import type { EmbeddedLinks } from './embedded-links.js';
 
-/** The parts of the process that the network needs. */
 export interface NetworkOwner extends ConnectionOwner {
   run(code: () => void): void;
   /** Whether a path is on a disk in memory, where a socket's file cannot exist. */

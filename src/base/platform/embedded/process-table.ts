@@ -6,7 +6,6 @@ import { isAbsolute, resolve } from 'node:path';
 import type { ChildExit, ChildOptions, ChildProcess, Disk, Processes } from '../platform.js';
 import { systemError } from '../virtual/system-error.js';
 
-/** The parts of the process that the table needs. */
 export interface TableOwner {
   readonly disk: Pick<Disk, 'statusSync' | 'absolutePath'>;
   run(code: () => void): void;
@@ -42,7 +41,7 @@ export class EmbeddedProcessTable implements Processes {
     this.workingDirectory = disk.absolutePath(path);
   }
 
-  /** Starts a program, such as the scripts of a sentinel. The program is killed when the embedded process ends. */
+  /** The program, such as a sentinel's script, is killed when the embedded process ends. */
   spawn(
     path: string,
     args: readonly string[],

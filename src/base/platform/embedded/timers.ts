@@ -1,7 +1,6 @@
 /** The timers of an embedded process. They end with it, and their callbacks wait while it is stopped. */
 import type { Timer, Timers } from '../platform.js';
 
-/** The parts of the process that the timers need. */
 export interface TimersOwner {
   readonly isAlive: boolean;
   /** Runs code of the process: now, or when it continues. Does nothing if the process is dead. */

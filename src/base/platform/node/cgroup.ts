@@ -14,7 +14,7 @@ const CPU_FILES = { 1: ['cpu.cfs_quota_us', 'cpu.cfs_period_us'], 2: ['cpu.max']
 
 type Read = (path: string) => string;
 
-/** The lowest limit of the process's groups and of the groups above them; Infinity if there is none. */
+/** The lowest limit of the process's cgroups and their ancestors; Infinity if there is none. */
 export function cgroupMemoryLimitBytes(read: Read = textOrNothing): number {
   let limitBytes = Infinity;
   for (const { directory, version } of groupsOf('memory', read)) {
@@ -26,7 +26,7 @@ export function cgroupMemoryLimitBytes(read: Read = textOrNothing): number {
   return limitBytes;
 }
 
-/** The lowest CPU quota of the process's cgroups and of those above them, in cores. */
+/** The lowest quota of the process's cgroups and their ancestors. */
 export function cgroupCpuQuotaCores(read: Read = textOrNothing): number {
   let cores = Infinity;
   for (const { directory, version } of groupsOf('cpu', read)) {
@@ -38,7 +38,7 @@ export function cgroupCpuQuotaCores(read: Read = textOrNothing): number {
   return cores;
 }
 
-/** The process's groups and the groups above them, at the usual mount points. */
+/** The process's cgroups and their ancestors, at the usual mount points. */
 function* groupsOf(controller: string, read: Read): Iterable<{ directory: string; version: 1 | 2 }> {
   for (const line of read('/proc/self/cgroup').split('\n')) {
     const [, controllers, group] = /^[0-9]+:([^:]*):(\/.*)$/.exec(line) ?? [];

@@ -65,7 +65,7 @@ export function acceptConnection(
   return connection;
 }
 
-/** Detaches the handle from an accepted socket, and destroys the socket. */
+/** Also destroys the socket. */
 export function detachHandle(accepted: Socket): StreamHandle {
   const internals = accepted as unknown as SocketInternals;
   const handle = internals._handle;
@@ -327,10 +327,7 @@ export function silenceBeforeProbes(seconds: number): number {
   return Math.min(seconds, Math.max(1, untilClosed - PROBING_SECONDS));
 }
 
-/**
- * Adds the reason to an AggregateError without a text. It comes from a host with several addresses, such as
- * `localhost`.
- */
+/** Adds the reason to an AggregateError without a text, which comes from a host with several addresses, such as `localhost`. */
 function withReason(error: Error): Error {
   if (error.name === 'AggregateError' && error.message === '') {
     error.message = (error as AggregateError).errors.map((each: Error) => each.message).join(', ');
@@ -338,7 +335,7 @@ function withReason(error: Error): Error {
   return error;
 }
 
-/** The number of a socket's file descriptor; -1 if it has none. */
+/** -1 if the socket has no descriptor. */
 export function descriptorOf(socket: Socket): number {
   return (socket as unknown as SocketInternals)._handle?.fd ?? -1;
 }

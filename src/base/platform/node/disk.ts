@@ -250,8 +250,8 @@ export class NodeDisk implements Disk {
 }
 
 /**
- * Opens a file that a rename is about to replace. The system then frees its space when it is closed, which can take long and
- * happens in the background. Windows refuses to replace an open file.
+ * Keeps a file open while a rename replaces it, so that the slow freeing of its space happens in the background, at the close. Windows
+ * refuses to replace an open file.
  */
 function holdOpen(path: string): number | null {
   if (process.platform === 'win32') return null;

@@ -12,9 +12,7 @@ import type { Timer } from '../platform.js';
 export interface EventLoop {
   /** As `setTimeout`. A timer in the background does not keep the process alive. */
   timeout(delayMs: number, callback: () => void, isBackground: boolean): Timer;
-  /** As `setInterval`. */
   interval(intervalMs: number, callback: () => void, isBackground: boolean): Timer;
-  /** As `setImmediate`. */
   immediate(callback: () => void): void;
 }
 

@@ -71,10 +71,7 @@ class NodeHostProcess implements HostProcess {
   }
 }
 
-/**
- * Returns the connection to the starter and removes the variable, so that programs started by this process do not use
- * it.
- */
+/** Returns the connection to the starter, and removes its variable so that child processes do not use it. */
 function takeDaemonStarter(): DaemonStarter | null {
   const isBackground = process.env[CHANNEL_VARIABLE] !== undefined;
   delete process.env[CHANNEL_VARIABLE];

@@ -37,7 +37,6 @@ export class Keystrokes extends EventEmitter {
     return this;
   }
 
-  /** Stops reading the keyboard. */
   close(): void {
     this.keyboard.off('data', this.split);
     this.keyboard.off('end', this.end);

@@ -41,7 +41,6 @@ export interface Request {
 }
 
 export interface LookUpProcessOwner {
-  /** The process has no request left. */
   onIdle(): void;
   /** The process has ended. `unstarted` has its requests if it could not start; otherwise they have failed. */
   onEnd(unstarted: readonly Request[] | null): void;
@@ -137,7 +136,7 @@ export class LookUpProcess {
   }
 }
 
-/** An error as Node's own lookup makes it. */
+/** An error like those of Node's own lookup. */
 function lookUpError(code: string, hostname: string): NodeJS.ErrnoException {
   const error = new Error(`getaddrinfo ${code} ${hostname}`);
   return Object.assign(error, { code, syscall: 'getaddrinfo', hostname });

@@ -106,10 +106,7 @@ export function publishFileSync(temporaryPath: string, path: string): void {
 /** The errors of systems on which a directory cannot be opened or synced: Windows, and some file systems. */
 const NO_DIRECTORY_SYNC = ['EISDIR', 'EACCES', 'EPERM', 'EBADF', 'EINVAL', 'ENOTSUP'];
 
-/**
- * Makes renames, new files and removed files in a directory durable. Systems that do not support this do it by
- * themselves.
- */
+/** Makes renames, new files and removals in a directory durable. Systems that do not support this do it by themselves. */
 export function syncDirectory(path: string, callback: Done): void {
   let descriptor: number;
   try {

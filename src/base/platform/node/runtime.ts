@@ -2,10 +2,7 @@
  * Checks whether the current runtime can run servers. Only Node can. The discovery of masters works on others as well.
  */
 
-/**
- * The reason why servers cannot run on this runtime, or null.
- * @param isEmbedded whether the servers run within this process, which Deno supports
- */
+/** @param isEmbedded whether the servers run within this process, which Deno supports */
 export function whyNoServers(isEmbedded = false): string | null {
   const { bun, deno } = process.versions;
   if (bun !== undefined) return `Bun ${bun} is not supported: Vedette's servers need Node.js`;

@@ -16,7 +16,7 @@ export interface StartedProgram {
   readonly args: readonly string[];
 }
 
-/** The program and arguments to start. Programs that are not scripts for Node are returned unchanged. */
+/** Programs that are not scripts for Node are returned unchanged. */
 export function startedProgram(path: string, args: readonly string[]): StartedProgram {
   // Names without a directory are searched by the system.
   const head = /[/\\]/.test(path) ? headOf(path) : '';

@@ -32,7 +32,7 @@ export class SocketLookUp {
     );
   };
 
-  /** Attaches the socket. Its close cancels the wait for its address. */
+  /** Closing the socket cancels the wait for its address. */
   attach(socket: Socket): Socket {
     this.socket = socket;
     return socket.once('close', () => this.resolution?.cancel());

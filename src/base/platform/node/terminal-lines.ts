@@ -196,10 +196,7 @@ export class TerminalLines implements LineSource {
     this.keys.close();
   }
 
-  /**
-   * Switches between reading keys here and leaving them to the terminal, which echoes them and turns Ctrl-C into a
-   * signal.
-   */
+  /** While keys are not captured, the terminal echoes them and turns Ctrl-C into a signal. */
   private captureKeys(isCapturing: boolean): void {
     this.keys.setRawMode(isCapturing);
     if (isCapturing) this.editor.resume();

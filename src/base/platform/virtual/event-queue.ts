@@ -74,7 +74,6 @@ export class EventQueue<Owner> {
       this.compact();
   }
 
-  /** Returns the next event without removing it. */
   peek(): ScheduledEvent<Owner> | null {
     for (;;) {
       const first = this.first();

@@ -19,7 +19,7 @@ export class VirtualHost {
     private readonly world: VirtualWorld,
     readonly name: string,
     readonly address: string,
-    /** The disk of a former machine; absent: an empty one. */
+    /** The disk of a former machine. Default: an empty one. */
     disk?: FileSystem,
   ) {
     this.disk = disk ?? new FileSystem(world.randomFor(`disk of ${name}`), world.options, name);

@@ -46,7 +46,6 @@ export class SeededRandom implements Randomness {
     return text.slice(0, length);
   }
 
-  /** True with the given probability. */
   chance(probability: number): boolean {
     return this.fraction() < probability;
   }

@@ -9,12 +9,10 @@ export class SpawnRequest implements ChildProcess {
   onSignal: ((signal: NodeJS.Signals) => void) | null = null;
   /** The text written to standard input so far. */
   input = '';
-  /** Called when the parent closes standard input. */
   onInputEnd: (() => void) | null = null;
   private ended = false;
 
   constructor(
-    /** The process that started the program. */
     readonly parent: VirtualProcess,
     readonly pid: number,
     readonly path: string,
@@ -33,7 +31,6 @@ export class SpawnRequest implements ChildProcess {
     if (onOutput !== undefined && !this.ended) this.parent.post(() => onOutput(source, text));
   }
 
-  /** Ends the program. */
   exit(code: number | null, signal: NodeJS.Signals | null = null): void {
     this.end(null, { code, signal });
   }

@@ -56,7 +56,6 @@ export interface MemoryFigures {
   containerBytes: number;
 }
 
-/** Whether a process runs, or how it ended. */
 export type ProcessState =
   | { readonly kind: 'running' }
   | { readonly kind: 'exited'; readonly code: number }
@@ -95,7 +94,6 @@ export class VirtualProcess implements Platform, DiskOwner {
   readonly clockRate: number;
   /** The total time passed to {@link compute}. */
   cpuMs = 0;
-  /** The values of its memory readings. */
   readonly memoryFigures: MemoryFigures;
 
   /** Open connections and listeners. The kernel closes them when the process ends. */

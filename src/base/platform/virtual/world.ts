@@ -20,7 +20,6 @@ import type { SpawnRequest } from './spawn-request.js';
 export type ProcessEvent = ScheduledEvent<VirtualProcess>;
 
 export interface WorldOptions {
-  /** The seed of all random decisions. */
   readonly seed?: string | number;
   /** The time of the wall clocks at the beginning. */
   readonly startMs?: number;
@@ -103,7 +102,6 @@ export class VirtualWorld {
     return next !== null && next.timeMs === this.currentMs;
   }
 
-  /** The number of scheduled events. */
   get pendingEventCount(): number {
     return this.queue.length;
   }
@@ -237,15 +235,11 @@ export class VirtualWorld {
     this.queue.cancel(event);
   }
 
-  /** Returns an unused process id. */
   allocatePid(): number {
     return this.nextPid++;
   }
 
-  /**
-   * The same number for all events of one process (or of the network and the disks) at one moment, so that these stay
-   * in order.
-   */
+  /** All events of one process (or of the network and the disks) at one instant get the same number, so that they stay in order. */
   private tieBreak({ dueMs, owner }: ProcessEvent): number {
     const lane = owner === null ? 0 : owner.incarnation;
     return hashText(`${this.tieSeed}/${dueMs}/${lane}`);

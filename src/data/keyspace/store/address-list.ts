@@ -36,7 +36,7 @@ export class AddressList {
     this.chunks[chunk][position & CHUNK_MASK] = address;
   }
 
-  /** Adds an address at the end, and returns its position. */
+  /** Returns the position of the new address. */
   push(address: number): number {
     const position = this.length++;
     const chunk = position >>> CHUNK_BITS;

@@ -56,7 +56,6 @@ export function usesRegions(): boolean {
   return regions !== null;
 }
 
-/** See {@link Regions.expectGrowth}. */
 export function expectGrowth(sizeBytes: number): void {
   regions?.expectGrowth(sizeBytes);
 }
@@ -97,8 +96,8 @@ function newBlock(sizeBytes: number, source: Regions | null): Buffer {
 }
 
 /**
- * Allocates at least the size of a region, because the C library would not return a smaller buffer's memory to the system. The extra pages
- * are never touched.
+ * Allocates at least a region's size, because the C library would not return a smaller buffer to the system. The extra pages are never
+ * touched.
  */
 function dedicatedBuffer(sizeBytes: number): Buffer {
   return regions === null || sizeBytes >= MIN_REGION_BYTES
@@ -106,7 +105,7 @@ function dedicatedBuffer(sizeBytes: number): Buffer {
     : withView(Buffer.allocUnsafeSlow(MIN_REGION_BYTES).subarray(0, sizeBytes));
 }
 
-/** Frees a block. Nobody may use it afterwards. An empty buffer is ignored. */
+/** Nobody may use the block afterwards. An empty buffer is ignored. */
 export function freeBlock(block: Buffer): void {
   const { length } = block;
   if (length === 0) return;
@@ -193,7 +192,6 @@ export function dropCachedBlocks(): void {
   keptBytes = 0;
 }
 
-/** A block as words of 32 bits. */
 export function wordsOf(block: Buffer): Int32Array {
   return new Int32Array(block.buffer, block.byteOffset, block.length >>> 2);
 }

@@ -9,7 +9,7 @@ export class Deque<T> {
     return this.count;
   }
 
-  /** Element at an index below `length`. */
+  /** The index must be below `length`. */
   at(index: number): T {
     return this.ring[(this.head + index) & (this.ring.length - 1)] as T;
   }

@@ -17,9 +17,9 @@ const GROUP_RECORDS = 1 << GROUP_BITS;
 
 export class ExpiringRecords {
   size = 0;
-  /** The addresses. They are in blocks, so that growth never copies a large array. */
+  /** The addresses are stored in blocks, so that growth never copies a large array. */
   private readonly blocks: Int32Array[] = [];
-  /** The times of the groups. It is made with the first block. */
+  /** The times of the groups; null until the first block is created. */
   private groups: MinTimeTree | null = null;
   private groupBytes = 0;
 

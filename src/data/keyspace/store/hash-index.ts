@@ -183,7 +183,7 @@ export class HashIndex {
     keepRead(sum);
   }
 
-  /** Frees the blocks. The index finds nothing afterwards, and must not be changed. */
+  /** The index finds nothing afterwards, and must not be changed. */
   free(): void {
     for (const { block } of this.segments) freeBlock(block);
     this.segments = [];
@@ -192,7 +192,6 @@ export class HashIndex {
     this.size = 0;
   }
 
-  /** The memory of the index. */
   get sizeBytes(): number {
     return this.segmentSlots * 8 + this.directory.length * 8 + 200;
   }
@@ -231,7 +230,6 @@ export class HashIndex {
     }
   }
 
-  /** The reference in a slot that {@link find} returned for this hash. */
   referenceAt(hash: number, slot: number): number {
     return this.directory[hash >>> this.directoryShift].cells[2 * slot + 1];
   }

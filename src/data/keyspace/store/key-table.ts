@@ -43,12 +43,10 @@ export class KeyTable implements Prefetchable {
     this.slots = hasSlots ? new SlotLists(this.records) : null;
   }
 
-  /** The memory of keys and values. */
   get contentBytes(): number {
     return this.records.memory.usedBytes + this.largeValues.sizeBytes;
   }
 
-  /** The memory of the table's own structures. */
   get overheadBytes(): number {
     let bytes =
       this.index.sizeBytes + this.expiring.sizeBytes + (this.slots === null ? 0 : this.slots.sizeBytes);

@@ -17,7 +17,6 @@ export abstract class LargeValue {
     return null;
   }
 
-  /** An independent value with the same content. */
   abstract copy(): LargeValue;
 
   /**

@@ -16,15 +16,11 @@ import { LargeValue } from './large-value.js';
 const SPARE_SHARE = 1 / 4;
 /** Values below this size belong to no key yet, and soon move into a record. They grow in few steps. */
 const SMALL_BYTES = 8 * 1024;
-/**
- * A value stays in the buffer of its request if it fills at least this fraction of it. Blocks are rounded up by as much as a sixteenth
- * anyway.
- */
+/** A value stays in its request's buffer if it fills this fraction of it. Blocks are rounded up by up to a sixteenth anyway. */
 const MIN_ADOPTED_SHARE = 7 / 8;
 
 export class LongBytes extends LargeValue {
   block = NO_BYTES;
-  /** The position of the bytes in the block. */
   start = 0;
   length = 0;
   count = 0;

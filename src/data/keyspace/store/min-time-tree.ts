@@ -21,7 +21,6 @@ export class MinTimeTree {
     return this.pieces.length * PIECE_LENGTH * 8 + (this.above?.sizeBytes ?? 0);
   }
 
-  /** The item with the earliest time. */
   get earliest(): number {
     return this.earliestOf(this.above?.earliest ?? 0);
   }

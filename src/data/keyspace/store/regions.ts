@@ -103,10 +103,7 @@ export class Regions {
     return extent === null ? null : this.blockOf(extent);
   }
 
-  /**
-   * Frees a block, and returns a new one at the start of the hole before it, so that this hole merges with the next. Null without such a
-   * hole.
-   */
+  /** Frees a block and returns a new one at the start of the preceding hole, which merges two holes. Null if no hole precedes it. */
   slide(block: Buffer): Buffer | null {
     const region = this.regions.get(block.buffer) as Region;
     const start = region.holesByEnd.get(block.byteOffset)?.start;

@@ -141,13 +141,12 @@ export class SlabMemory {
     if (wasFull && chunk !== this.drained) this.link(page, sizeClass);
   }
 
-  /** The size of the block at an address. */
   sizeOf(address: number): number {
     const { length } = this.bytes[address >>> CHUNK_BITS];
     return length === CHUNK_BYTES ? SIZES[this.sizeClass[address >>> PAGE_BITS]] * 8 : length;
   }
 
-  /** The number of pages. Some have no blocks. */
+  /** Includes the pages without blocks. */
   get pageCount(): number {
     return this.bytes.length * PAGES_PER_CHUNK;
   }
@@ -200,7 +199,7 @@ export class SlabMemory {
     }
   }
 
-  /** Frees all chunks. The memory is not used afterwards. */
+  /** The memory must not be used afterwards. */
   freeAll(): void {
     for (const bytes of this.bytes.splice(0)) freeBlock(bytes);
     this.words.length = 0;

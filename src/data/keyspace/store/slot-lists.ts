@@ -16,12 +16,10 @@ export class SlotLists {
 
   constructor(private readonly records: Records) {}
 
-  /** The number of keys in a slot (0 to 16383), including expired ones that have not been deleted yet. */
   countIn(slot: number): number {
     return this.counts[slot];
   }
 
-  /** Up to `limit` keys of a slot, the newest first. */
   keysIn(slot: number, limit = Infinity): string[] {
     const { records } = this;
     const keys: string[] = [];

@@ -76,7 +76,7 @@ export class TimeQueue {
     return copy;
   }
 
-  /** The current times, for reading. */
+  /** A read-only view of the current times. */
   freeze(): TimeQueue {
     const frozen = new TimeQueue(this.heap.freeze(), this.nodes.freeze());
     frozen.earliestMs = this.earliestMs;

@@ -154,7 +154,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   /** Whether the last call of {@link findOrAdd} added its entry. */
   isNew = false;
 
-  /** Removes the entry with a key. Returns false when there is none. */
+  /** Returns false if there is no such entry. */
   remove(bytes: Buffer, start: number, length: number): boolean {
     const hash = hashBytes(bytes, start, start + length, this.hashSeed);
     const removed = this.findHashed(hash, bytes, start, length);
@@ -273,7 +273,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     this.entries.setPosition(address, position);
   }
 
-  /** Puts an entry instead of another one with the same key. */
+  /** Replaces an entry with another one that has the same key. */
   private replace(hash: number, from: number, to: number): void {
     this.putAt(this.entries.positionOf(from), to);
     this.index.replace(hash, from + 1, to + 1);

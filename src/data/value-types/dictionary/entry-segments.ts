@@ -44,7 +44,6 @@ export function segmentOf(address: number): number {
 }
 
 export class EntrySegments {
-  /** The memory of all segments. */
   sizeBytes = 0;
   private last = -1;
   private usedWords = 0;
@@ -162,7 +161,6 @@ export class EntrySegments {
     return addresses;
   }
 
-  /** Adds a copy of an entry, and returns its address. */
   copyEntry(address: number): number {
     const source = this.bytesOf(address);
     const keyLength = this.keyLength(address);
@@ -177,12 +175,10 @@ export class EntrySegments {
     this.setPosition(address, copy);
   }
 
-  /** The forwarding address that {@link forward} has stored. */
   addressOfCopy(address: number): number {
     return this.positionOf(address);
   }
 
-  /** Frees the segment of an entry. */
   release(address: number): void {
     const segment = address >>> SEGMENT_BITS;
     this.freeSegment(segment);

@@ -18,15 +18,11 @@ export function hasExpiringFields(entry: Entry): boolean {
   return entry.type === TypeCode.Hash && handleOf(entry, HASH).hasTimes;
 }
 
-/** The earliest expire time of a key's fields. */
 export function earliestFieldMs(entry: Entry): number {
   return hasExpiringFields(entry) ? handleOf(entry, HASH).earliestMs : NEVER;
 }
 
-/**
- * Fields do not expire during a migration: MIGRATE resends a key that has changed, so it would never finish with a hash whose fields keep
- * expiring.
- */
+/** Fields do not expire during a migration, because MIGRATE resends a changed key and might never finish. */
 function isMoving(entry: Entry): boolean {
   return entry.keyspace.hooks.isMoving(entry);
 }

@@ -79,7 +79,6 @@ export class Hash {
     return times === null ? packedTime(value, firstOffset(value)) : times.earliestMs;
   }
 
-  /** Whether the current field has expired for the running command. */
   get isExpired(): boolean {
     return this.hasExpired && this.expiresAtMs <= this.value.expiredUpToMs;
   }
@@ -105,7 +104,6 @@ export class Hash {
     return address !== NO_ENTRY;
   }
 
-  /** Lets {@link next} begin with the first field. */
   rewind(): this {
     this.position = 0;
     return this;
@@ -133,7 +131,6 @@ export class Hash {
     this.next();
   }
 
-  /** The positions of the fields that have not expired. */
   livePositions(): number[] {
     const { times, size } = this;
     const { expiredUpToMs } = this.value;
@@ -210,10 +207,7 @@ export class Hash {
     if ((value.variant & IS_TABLE) !== 0 && count > MAX_PACKED_LONG_FIELDS) this.convertToLarge();
   }
 
-  /**
-   * Overwrites the current field's value, without the search that {@link set} does. Returns false, without a change, if that is not
-   * possible.
-   */
+  /** Overwrites the current field's value without a search. Returns false, without a change, if that is not possible. */
   overwrite(source: Buffer, start: number, end: number): boolean {
     const { dictionary } = this;
     if (dictionary === null) {

@@ -91,7 +91,6 @@ export class LargeList extends LargeValue {
     this.attach(node, false, true);
   }
 
-  /** Removes `count` elements at one end. */
   trim(atHead: boolean, count: number): void {
     for (let left = count; left > 0;) {
       const node = this.outer(atHead) as ListNode;
@@ -110,7 +109,6 @@ export class LargeList extends LargeValue {
       this.shrink(node);
   }
 
-  /** As {@link ListNode.put}, for the node at a position. */
   put(position: number, at: number, removedBytes: number, source: Buffer, start: number, end: number): void {
     const node = this.nodes.at(position);
     if (framedBytes(end - start) > LONG_ELEMENT_BYTES) this.hadLongElement = true;
@@ -125,7 +123,6 @@ export class LargeList extends LargeValue {
       this.rework(2 * position < this.nodes.length, (each) => each !== node);
   }
 
-  /** As {@link removeFromRun}. */
   removeEqual(fromHead: boolean, limit: number, source: Buffer, start: number, end: number): number {
     let removed = 0;
     this.rework(fromHead, (node) => {

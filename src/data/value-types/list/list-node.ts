@@ -49,7 +49,6 @@ export class ListNode implements Run {
     return head ? this.start : this.capacity - this.start - this.length;
   }
 
-  /** As {@link putElement}. */
   put(at: number, removedBytes: number, source: Buffer, start: number, end: number): void {
     putElement(this, at, removedBytes, source, start, end);
     this.listpackBytes += packedSizeOfBytes(source, start, end);
@@ -82,7 +81,6 @@ export class ListNode implements Run {
     if (atHead) this.firstNumber -= other.count;
   }
 
-  /** Releases the spare capacity. */
   shrink(): void {
     this.move(this.length, 0);
   }

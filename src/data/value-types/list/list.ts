@@ -53,12 +53,10 @@ const repacked = allocateBytes(REPACKED_BYTES);
 /** A buffer for encoded elements, with room for one more short element and its header. */
 const encoded = allocateBytes(ENCODED_BYTES + 2 * MAX_SHORT_ELEMENT_BYTES);
 
-/** The maximum bytes in one listpack for a value of `list-max-listpack-size`. */
 export function listpackLimitBytes(setting: number): number {
   return setting < 0 ? 4096 << (Math.min(-setting, 5) - 1) : SAFETY_LIMIT_BYTES;
 }
 
-/** The maximum elements in one listpack for a value of `list-max-listpack-size`. */
 export function listpackLimitCount(setting: number): number {
   return setting < 0 ? Infinity : Math.max(1, setting);
 }
@@ -81,7 +79,6 @@ export class List {
     return this.large?.size ?? this.value.count;
   }
 
-  /** Lets {@link next} begin with the first element. */
   rewind(): this {
     this.index = -1;
     return this;
@@ -129,7 +126,6 @@ export class List {
     }
   }
 
-  /** Whether the current element has these bytes. */
   equals(other: Buffer, start: number, end: number): boolean {
     return (
       this.end - this.start === end - start && equalBytes(this.bytes, this.start, other, start, end - start)
@@ -166,7 +162,6 @@ export class List {
     this.afterRemoval();
   }
 
-  /** Removes these numbers of elements at the head and at the tail. */
   trim(headCount: number, tailCount: number): void {
     if (headCount > 0) this.trimEnd(true, headCount);
     if (tailCount > 0) this.trimEnd(false, tailCount);
@@ -256,7 +251,7 @@ export class List {
     return this.convertToLarge();
   }
 
-  /** Returns the large form, which it makes if necessary. */
+  /** Returns the large form, and creates it if necessary. */
   private convertToLarge(): LargeList {
     if (this.large !== null) return this.large;
     const large = new LargeList();

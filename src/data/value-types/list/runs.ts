@@ -68,7 +68,6 @@ function endFrame(bytes: Buffer, behind: number, length: number): number {
   return last + 1;
 }
 
-/** Removes `count` elements at one end. */
 export function trimRun(run: Run, atHead: boolean, count: number): void {
   const at = positionOf(run, atHead ? count : run.count - count) - run.start;
   run.splice(atHead ? 0 : at, atHead ? at : run.length - at, 0, -count);

@@ -176,7 +176,6 @@ function nodeCounts(list: List): number[] {
   return counts;
 }
 
-/** See {@link counted} for the parameters. */
 function loader(
   readPiece: (list: List, input: RdbInput) => void,
   readHead?: () => number,

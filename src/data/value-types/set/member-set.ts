@@ -25,7 +25,6 @@ export class MemberSet {
   bytes = NO_BYTES;
   start = 0;
   end = 0;
-  /** The position of the current member. */
   private position = -1;
   /** Holds the current member of an intset as text. */
   private digits = NO_BYTES;
@@ -36,7 +35,6 @@ export class MemberSet {
     return this.dictionary?.size ?? this.value.count;
   }
 
-  /** Lets {@link next} begin with the first member. */
   rewind(): this {
     this.position = -1;
     return this;

@@ -4,7 +4,6 @@ import { viewOf } from '../../../base/resp/buffer-operations.js';
 const DOUBLE_BYTES = 8;
 const INTEGER_SCORE_LIMIT = 2 ** 48;
 
-/** The size of the element for a score. */
 export function packedScoreBytes(score: number): number {
   if (score > 0 && (score | 0) === score) return 5 - (Math.clz32(score) >> 3);
   const isInteger =
@@ -15,7 +14,7 @@ export function packedScoreBytes(score: number): number {
   return sizeBytes;
 }
 
-/** Writes a score as an element. Returns the position after it. */
+/** Returns the position after the element. */
 export function writeScore(target: Buffer, at: number, score: number): number {
   const length = packedScoreBytes(score) - 1;
   target[at] = length;

@@ -24,10 +24,7 @@ export const SLOTS = 128;
 /** Two neighbours are joined when one has at most SPARSE slots in use and both together at most ROOMY. */
 const SPARSE = SLOTS / 4;
 const ROOMY = (SLOTS * 3) / 4;
-/**
- * A split at either end of the set gives the new outer leaf this many slots. With only one, alternating adds and pops would split each
- * time.
- */
+/** A split at either end gives the new outer leaf this many slots. With one, alternating adds and pops would split each time. */
 const END_SLOTS = 8;
 /** The number of members in a leaf that is bulk-loaded. */
 export const LOADED_SLOTS = SLOTS - END_SLOTS;
@@ -43,7 +40,7 @@ const VISIT_COST_BYTES = 1024;
 /** The generation of a frozen tree, which no node has. */
 const FROZEN = -1;
 
-/** A node of the tree. The slots of a leaf are members. The slots of a branch are the first members below its children. */
+/** The slots of a leaf are members. The slots of a branch are the first members below its children. */
 class Node {
   block = allocateBlock(SLOTS * SLOT_BYTES);
   view = viewOf(this.block);

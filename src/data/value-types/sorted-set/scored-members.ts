@@ -62,7 +62,7 @@ export class ScoredMembers extends LargeValue {
     );
   }
 
-  /** Adds a new member. @param isLast it sorts after all others */
+  /** @param isLast the member sorts after all others */
   insert(bytes: Buffer, start: number, end: number, score: number, isLast: boolean): void {
     const address = this.dictionary.findOrAdd(bytes, start, end - start, SCORE_BYTES);
     this.writeScore(address, score);

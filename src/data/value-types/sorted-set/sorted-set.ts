@@ -195,7 +195,6 @@ export class SortedSet {
     }
   }
 
-  /** Removes the member that {@link find} has found. */
   removeFound(): void {
     const { value, large, found } = this;
     if (large !== null) large.removeEntry(found);

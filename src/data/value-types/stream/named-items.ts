@@ -9,10 +9,7 @@ const MAX_LISTED = 8;
 const NO_ITEMS: readonly never[] = [];
 
 export class NamedItems<Item extends { readonly name: string }> {
-  /**
-   * The items sorted by name. A change replaces the list, so a loop over it may remove items. If there is a map, the list is built on
-   * demand.
-   */
+  /** Sorted by name, and built on demand if there is a map. A change replaces the list, so a loop over it may remove items. */
   private sorted: readonly Item[] | null = NO_ITEMS;
   private map: BytesMap<Item> | null = null;
 
@@ -27,7 +24,6 @@ export class NamedItems<Item extends { readonly name: string }> {
     return undefined;
   }
 
-  /** The item that an argument names. */
   at(request: Request, index: number): Item | undefined {
     if (this.map !== null) return this.map.get(request.text(index));
     const items = this.inOrder();

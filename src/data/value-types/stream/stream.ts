@@ -75,7 +75,6 @@ export class Stream {
     return large?.maxDeletedId ?? this.maxDeleted.read(value.bytes, value.start + Head.MaxDeletedId);
   }
 
-  /** The number of entries ever added. */
   get entriesAdded(): number {
     const { large, value } = this;
     return large === null
@@ -180,7 +179,7 @@ export class Stream {
     this.setCounters(id, this.maxDeletedId, this.entriesAdded + 1);
   }
 
-  /** Deletes an entry. Returns false when it does not exist. */
+  /** Returns false if the entry does not exist. */
   remove(id: StreamId): boolean {
     const { cursor } = this;
     if (!cursor.find(id)) return false;

@@ -40,7 +40,6 @@ export const bitFieldCommands = [
   ),
 ];
 
-/** The rule for a result that does not fit its field. */
 type Overflow = 'wrap' | 'sat' | 'fail';
 
 /** Wider fields, and operands beyond {@link MAX_NARROW_OPERAND}, are computed with bigints. */
@@ -181,7 +180,6 @@ function readWide(value: Value): bigint {
   return wrapWide((BigInt(readBits(value, offset, highBits)) << 32n) | BigInt(low));
 }
 
-/** As {@link changeNarrow}. */
 function changeWide(reply: ReplySink, value: Value, operand: bigint): boolean {
   const { isSigned, bits, offset, isSet, overflow } = operation;
   const before = readWide(value);

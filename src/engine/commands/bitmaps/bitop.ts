@@ -117,10 +117,7 @@ function compute(operation: Operation, sources: Source[], length: number, result
   }
 }
 
-/**
- * Drops the sources that have ended, because one source of zeros has the same effect as many. So many short sources cost nothing next to a
- * long one.
- */
+/** Drops the sources that have ended, because one source of zeros has the same effect as many, and costs less. */
 function dropEnded(sources: Source[], offset: number): void {
   let kept = 1;
   let hasEnded = false;

@@ -150,7 +150,7 @@ function bitpos(client: Client, request: Request): void {
   reply.integer(found < to ? found : count < 5 && bit === 0 ? to : -1);
 }
 
-/** The offset of the first such bit from `from` on; at least `to` if there is none before that. */
+/** The offset of the first bit with the value `bit` from `from` on; at least `to` if there is none before `to`. */
 function findBit({ bytes, start }: Value, from: number, to: number, bit: number): number {
   const skipped = bit - 1;
   const end = start + byteOf(to - 1) + 1;
@@ -164,7 +164,7 @@ function findBit({ bytes, start }: Value, from: number, to: number, bit: number)
   return (at - start) * 8 + Math.clz32(byte) - 24;
 }
 
-/** Skips bytes that lack the bit. It stops less than eight bytes before the first other one, or before the end. */
+/** Skips bytes without the wanted bit. It stops less than eight bytes before the first byte that has it, or before the end. */
 function skipEqual(bytes: Buffer, start: number, end: number, bit: number): number {
   const view = viewOf(bytes);
   const skipped = bit - 1;

@@ -27,7 +27,7 @@ function textFilter(textOf: (client: Client) => string): FilterReader {
   return (value) => (client) => textOf(client) === value;
 }
 
-/** Selects the clients for which at least the given number of seconds has passed since a point in time. */
+/** Selects the clients for which at least the filter's number of seconds has passed since `sinceMs`. */
 function ageFilter(sinceMs: (client: Client) => number): FilterReader {
   return (value, { server }, name) => {
     const seconds = parseInteger(value);
@@ -80,7 +80,6 @@ const READERS: ReadonlyMap<string, FilterReader> = new Map([
   ['idle', ageFilter(({ lastInteractionMs }) => lastInteractionMs)],
 ]);
 
-/** The name of a filter that takes one or more ids. */
 function isIdFilter(name: string): boolean {
   return name === 'id' || name === `${NEGATION}id`;
 }

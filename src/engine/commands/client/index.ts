@@ -181,7 +181,6 @@ function clientCommandWith(subcommands: readonly CommandSpec[]): CommandSpec {
   };
 }
 
-/** CLIENT without the subcommands that concern keys, because a sentinel has no keys. */
 export const sentinelClientCommand = clientCommandWith(subcommandsOfSentinel);
 
 export const clientCommand = clientCommandWith([

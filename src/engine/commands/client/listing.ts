@@ -18,7 +18,6 @@ export function listClients(client: Client, request: Request): void {
   client.reply.verbatim('txt', selected.map((other) => `${clients.describe(other)}\n`).join(''));
 }
 
-/** The clients that the options of CLIENT LIST select, or the error. */
 function selectedClients(client: Client, args: string[]): Client[] | string {
   const { clients } = client.server;
   if (args.length > 3 && isWord(args[2], 'id') && !args.slice(3).some(isFilterName)) {
@@ -88,7 +87,7 @@ function killByAddress(client: Client, address: string): void {
   client.reply.error('ERR No such client');
 }
 
-/** Closes a client. A client that closes itself gets its reply first. */
+/** A client that kills itself gets its reply first. */
 function kill(sender: Client, target: Client, isByType: boolean): void {
   if (!isByType) sender.server.clients.dismiss(target, 'CLIENT KILL', target === sender);
   else if (target === sender) target.closeAfterReply = true;

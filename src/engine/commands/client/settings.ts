@@ -28,7 +28,6 @@ export function getName(client: Client): void {
   else client.reply.bulk(client.name);
 }
 
-/** CLIENT SETINFO: stores the name or version of the client library. */
 export function setInfo(client: Client, request: Request): void {
   const [, , attribute, value] = request.texts();
   const isName = isWord(attribute, 'lib-name');
@@ -46,13 +45,13 @@ export function setInfo(client: Client, request: Request): void {
   client.reply.ok();
 }
 
-/** CLIENT CAPA. Unknown capabilities are accepted, because a client names all that it has. */
+/** Unknown capabilities are accepted, because a client names all that it has. */
 export function setCapabilities(client: Client, request: Request): void {
   if (request.texts(2).some((word) => isWord(word, 'redirect'))) client.followsRedirects = true;
   client.reply.ok();
 }
 
-/** CLIENT REPLY; only ON gets a reply. */
+/** Only ON gets a reply. */
 export function setReplyMode(client: Client, request: Request): void {
   if (isWord(request.text(2), 'on')) {
     client.replyMode = 'on';
@@ -113,7 +112,7 @@ export function pauseClients(client: Client, request: Request): void {
   reply.ok();
 }
 
-/** The maximum duration of CLIENT PAUSE. A self-managing group may be unable to do without a paused server, so the pause has to end. */
+/** A self-managing group may depend on the paused server, so CLIENT PAUSE has a maximum duration there. */
 function maxPauseMs({ server }: Client): number {
   const { values } = server.config;
   const isManagedNode = server.mode === 'cluster' && server.administration !== null;

@@ -79,10 +79,7 @@ function readWanted(client: Client, args: readonly string[]): Wanted | null {
   return wanted;
 }
 
-/**
- * The error when the options conflict with each other or with the current tracking mode; null when they are
- * valid.
- */
+/** Returns the error if the options conflict with each other or with the current tracking mode. */
 function problemOf(wanted: Wanted, current: TrackingState | null): string | null {
   const { broadcast, optIn, optOut, prefixes } = wanted;
   const mode = current?.options.mode;
@@ -120,7 +117,7 @@ function problemOfPrefixes(prefixes: readonly string[], existing: readonly strin
 
 /** The index of the first text that overlaps with another one; Infinity if none does. */
 function firstOverlapping(texts: readonly string[]): number {
-  // In sorted order the texts that begin with a text follow it directly.
+  // In sorted order, the texts that have a given text as their prefix follow it directly.
   const sorted = texts.map((_, index) => index).sort((a, b) => compareBytes(texts[a], texts[b]));
   let first = Infinity;
   let shortest = sorted[0];
@@ -139,7 +136,6 @@ function modeOf({ broadcast, optIn, optOut }: Wanted): TrackingMode {
   return broadcast ? 'broadcast' : optIn ? 'opt-in' : optOut ? 'opt-out' : 'default';
 }
 
-/** CLIENT CACHING: says whether the keys that the next command reads are tracked. */
 export function setCaching(client: Client, request: Request): void {
   const { tracking, reply } = client;
   const wanted = isWord(request.text(2), 'yes');

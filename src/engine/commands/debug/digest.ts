@@ -8,10 +8,8 @@ import type { Hashing } from '../../../base/platform/platform.js';
 import { Digest } from '../../../data/value-types/digest.js';
 import { typeOf } from '../../../data/value-types/index.js';
 
-/** The number that stands for each type. */
 const TYPE_NUMBERS = { string: 0, list: 1, set: 2, zset: 3, hash: 4, stream: 6 } as const;
 
-/** The combined digest of several databases. */
 export function digestOfDatabases(databases: readonly Database[], hash: Hashing): string {
   const digest = new Digest(hash);
   for (const database of databases) {

@@ -149,10 +149,7 @@ function switching(set: (client: Client, enabled: boolean) => void): CommandHand
   };
 }
 
-/**
- * Accepts a subcommand without effect. Tests of Redis send it, but this server has nothing that it could
- * change.
- */
+/** For subcommands that Redis's tests send, but that have nothing to change in this server. */
 function ignored({ reply }: Client): void {
   reply.ok();
 }

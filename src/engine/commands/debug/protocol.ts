@@ -22,7 +22,7 @@ const WRITERS: ReadonlyMap<string, Writer> = new Map<string, Writer>([
   ['bignum', (reply) => reply.bigNumber('1234567999999999999999999999999999999')],
 ]);
 
-/** Writes a reply of that type; false when there is no such type. */
+/** Returns false for an unknown type. */
 export function writeExample(reply: ReplySink, type: string): boolean {
   const writer = WRITERS.get(type);
   writer?.(reply);

@@ -106,7 +106,7 @@ function randomkey({ database, reply, server }: Client): void {
     const entry = keyspace.visibleSize(database) === 0 ? undefined : database.random(server.platform.random);
     if (entry === undefined) return reply.nullBulk();
     if (!isEntryListed(entry, null)) continue;
-    // A replica or a paused master deletes no expired keys. When all keys may have expired, the search must end.
+    // A replica or a paused master deletes no expired keys, so the search must end even if all keys have expired.
     const isDeferred = isExpiryDeferred(entry);
     const deletes = !isDeferred && keyspace.expiryMode === 'delete' && !keyspace.expiryPaused;
     const givesUp = !deletes && tries > MAX_TRIES && database.expiringSize === database.size;

@@ -54,7 +54,7 @@ export function scanSlots(
     reply.error('ERR invalid cursor');
     return false;
   }
-  // The owner's pass is complete only if the slot has not been closed again meanwhile, so an open slot has another tag.
+  // The owner's pass is complete only if the slot has stayed open throughout, so an open slot has a different tag.
   const [processTag, openTag] = [0, 6].map((at) => parseInt(server.runId.slice(at, at + 6), 16) % TAG_COUNT);
   const given = cursorOf(cursor);
   let state = rules.stateOf(slot);

@@ -167,12 +167,11 @@ function collectElements(client: Client, entry: Entry, options: SortOptions): bo
   return true;
 }
 
-/** The number of elements that LIMIT leaves. */
 function countOf(size: number, { offset, count }: SortOptions): number {
   return Math.max(0, Math.min(size - offset, count < 0 ? size : count));
 }
 
-/** Sorts the elements. Returns false when a weight is not a number. */
+/** Returns false if a weight is not a number. */
 function sortElements(client: Client, { by, alpha, direction, offset, count }: SortOptions): boolean {
   const { size, scores } = collected;
   auxiliary.clear().expect(size);
@@ -200,7 +199,7 @@ function prefixOf({ bytes, start, end }: ByteRange): number {
   return prefix;
 }
 
-/** The weight of a text. As in C, the text ends at the first zero byte. */
+/** As in C, the text ends at the first zero byte. */
 function weightOf({ bytes, start, end }: ByteRange): number {
   const plain = doubleIn(bytes, start, end);
   if (!Number.isNaN(plain)) return plain;

@@ -39,14 +39,13 @@ const CODE_LIMIT = 2 ** 54;
 const HALF_STEP = MAX_STEP / 2;
 const HALF_STEP_VALUES = 1 << HALF_STEP;
 const HALF_CODE_VALUES = 1 << MAX_STEP;
-/** The share of the finest stripe. It is a power of two, so multiplying by it equals Redis's division. */
+/** The finest stripe as a fraction of the range. It is a power of two, so multiplying by it equals Redis's division. */
 const FINEST_SHARE = 1 / HALF_CODE_VALUES;
 
 export function isOnGrid({ longitude, latitude }: Position): boolean {
   return Math.abs(longitude) <= MAX_LONGITUDE && Math.abs(latitude) <= MAX_LATITUDE;
 }
 
-/** The cell of a given step that a position lies in. */
 export function cellOf({ longitude, latitude }: Position, step: number, maxLatitude = MAX_LATITUDE): Cell {
   return {
     longitudeStripe: stripeOf(longitude, MAX_LONGITUDE, step),
@@ -70,7 +69,6 @@ function middleOf(stripe: number, max: number): number {
   return middle > max ? max : middle;
 }
 
-/** The score of a position in a sorted set. */
 export function scoreOf(position: Position): number {
   return codeOf(cellOf(position, MAX_STEP));
 }
@@ -94,7 +92,7 @@ export function boundsOf({ longitudeStripe, latitudeStripe, step }: Cell): Bound
   };
 }
 
-/** The neighbor of a cell. The grid wraps around at its edges. */
+/** The grid wraps around at its edges. */
 export function neighborOf(cell: Cell, east: -1 | 0 | 1, north: -1 | 0 | 1): Cell {
   return {
     longitudeStripe: nextStripe(cell.longitudeStripe, east, cell.step),
@@ -103,10 +101,7 @@ export function neighborOf(cell: Cell, east: -1 | 0 | 1, north: -1 | 0 | 1): Cel
   };
 }
 
-/**
- * The upper end of a range has an extra stripe after the last one; a step in either direction leads from it
- * back into the grid.
- */
+/** The upper end of a range has an extra stripe. A step from that stripe in either direction leads back into the grid. */
 function nextStripe(stripe: number, direction: -1 | 0 | 1, step: number): number {
   return direction === 0 ? stripe : (stripe + direction) & ((1 << step) - 1);
 }
@@ -133,7 +128,6 @@ export function distanceMeters(a: Position, b: Position): number {
   return 2 * EARTH_RADIUS_METERS * Math.asin(Math.sqrt(h));
 }
 
-/** The distance between two positions of the same longitude. */
 export function latitudeDistanceMeters(a: number, b: number): number {
   return EARTH_RADIUS_METERS * Math.abs(radians(b) - radians(a));
 }
@@ -146,20 +140,14 @@ export function degrees(angle: number): number {
   return angle / (Math.PI / 180);
 }
 
-/**
- * Interleaves the bits of the stripe numbers, longitude first. It works on halves of 13 bits, so that 32-bit
- * arithmetic suffices.
- */
+/** Interleaves the bits of the stripe numbers, longitude first, in halves of 13 bits so that 32-bit arithmetic suffices. */
 export function codeOf({ longitudeStripe, latitudeStripe }: Cell): number {
   const high = interleave(longitudeStripe >>> HALF_STEP, latitudeStripe >>> HALF_STEP);
   const low = interleave(longitudeStripe % HALF_STEP_VALUES, latitudeStripe % HALF_STEP_VALUES);
   return high * HALF_CODE_VALUES + low;
 }
 
-/**
- * The position of a score outside the range of geohashes. Redis converts such a score to 64 bits and separates
- * the even and odd bits.
- */
+/** For a score outside the range of geohashes. Redis converts it to 64 bits and separates the even and odd bits. */
 function positionOfForeignScore(score: number): Position {
   const bits = Number.isFinite(score)
     ? BigInt.asUintN(64, BigInt(Math.trunc(score)))

@@ -25,7 +25,7 @@ export class SearchQuery {
   withPosition = false;
   /** 1 for the nearest first, -1 for the farthest first. */
   direction: 1 | -1 | null = null;
-  /** The maximum number of results. */
+  /** COUNT: the maximum number of results. */
   count = Infinity;
   /** ANY: return the first members found instead of the nearest ones. */
   any = false;
@@ -40,7 +40,6 @@ export class SearchQuery {
   private width = 0;
   private height = 0;
   private vertices: Position[] | null = null;
-  /** The index of the next argument. */
   private next = 2;
 
   constructor(

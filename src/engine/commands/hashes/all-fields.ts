@@ -48,7 +48,6 @@ function writeField({ reply }: Client, hash: Hash, withValue: boolean): void {
   if (withValue) reply.bulkBuffer(hash.bytes, hash.valueStart, hash.valueEnd);
 }
 
-/** The number of fields that have not expired. */
 function countLive(hash: Hash): number {
   return hash.hasExpired ? hash.livePositions().length : hash.size;
 }

@@ -101,7 +101,7 @@ export const expiringFieldCommands = [
   }),
 ];
 
-/** The arguments with the fields that the running command has changed. */
+/** The indexes of the arguments whose fields the running command has changed. */
 let changedFields: number[] = [];
 let changedCount = 0;
 const MAX_KEPT_FIELDS = 1024;
@@ -116,7 +116,7 @@ function beginChanges(entry: Entry, hash: Hash, request: Request, step = 1): voi
   prepareFields(entry, hash, request, parsed.from, parsed.to, step);
 }
 
-/** Gives the current field, which an argument names, a time or NEVER. */
+/** Sets the expire time of the current field, which the argument at `index` names. The time may be NEVER. */
 function changeTime(entry: Entry, hash: Hash, request: Request, index: number, atMs: number): void {
   if (hasPassed(entry, atMs)) removeField(hash, request, index);
   else hash.setExpiry(atMs);

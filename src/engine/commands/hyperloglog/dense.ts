@@ -27,7 +27,6 @@ export function raiseDense(bytes: Buffer, start: number, index: number, value: n
   return old;
 }
 
-/** Counts the registers with each value. */
 export function countValues(bytes: Buffer, histogram: Int32Array): void {
   const view = viewOf(bytes);
   const counts = pairCounts;

@@ -10,7 +10,6 @@ export const INDEX_BITS = 14;
 export const REGISTERS = 1 << INDEX_BITS;
 /** The bits of a hash that determine a register's value. */
 export const VALUE_BITS = 64 - INDEX_BITS;
-/** The size of all registers in the dense encoding. */
 export const DENSE_BYTES = (REGISTERS * 6) / 8;
 
 /** `HYLL` as a big-endian word. */

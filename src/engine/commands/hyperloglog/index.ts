@@ -77,7 +77,7 @@ function prepare(client: Client, entry: Entry): boolean {
   return true;
 }
 
-/** Makes the union of all keys. Returns false after an error reply. */
+/** Returns false after an error reply. */
 function uniteKeys(client: Client, request: Request): boolean {
   const { database } = client;
   union.clear();

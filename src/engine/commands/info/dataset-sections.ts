@@ -105,8 +105,7 @@ function writePersistence(server: Server, info: InfoWriter): void {
   const savedShare = status.saveKeysTotal === 0 ? 0 : status.saveKeysProcessed / status.saveKeysTotal;
   info.field('loading', loading !== null && !loading.isAsync);
   info.field('async_loading', loading !== null && loading.isAsync);
-  // A snapshot does not fork. The bytes that it copies before a change are reported in place of copy-on-write
-  // pages.
+  // A snapshot does not fork, so the bytes that it copies before a change are reported instead of copy-on-write pages.
   info.field('current_cow_peak', status.saveCopiedBytes);
   info.field('current_cow_size', status.saveCopiedBytes);
   info.field('current_cow_size_age', 0);

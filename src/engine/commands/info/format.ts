@@ -13,12 +13,12 @@ export function humanBytes(bytes: number): string {
   return unit === 0 ? `${Math.round(amount)}B` : `${amount.toFixed(2)}${UNITS[unit]}`;
 }
 
-/** A fraction as a percentage with two decimals; 0 when the total is 0. */
+/** Has two decimals, and is 0 if the total is 0. */
 export function percentage(part: number, total: number): string {
   return `${(total === 0 ? 0 : (part / total) * 100).toFixed(2)}%`;
 }
 
-/** A quotient with two decimals; 0 when the divisor is 0. */
+/** Has two decimals, and is 0 if the divisor is 0. */
 export function ratio(dividend: number, divisor: number): string {
   return (divisor === 0 ? 0 : dividend / divisor).toFixed(2);
 }

@@ -86,7 +86,7 @@ function microseconds(milliseconds: number): number {
   return Math.round(milliseconds * 1000);
 }
 
-/** The section that INFO shows only when its name is given. */
+/** INFO shows this section only if it is requested by name. */
 export function debugSection({ statistics }: Server): InfoSection {
   return {
     name: 'debug',
@@ -102,7 +102,6 @@ export function debugSection({ statistics }: Server): InfoSection {
   };
 }
 
-/** Every command and subcommand of a server. */
 function* everyCommand(commands: Iterable<Command>): Generator<Command> {
   for (const command of commands) {
     yield command;

@@ -19,7 +19,6 @@ const SADD = keyEvent('Set', 'sadd');
 const SREM = keyEvent('Set', 'srem');
 const SPOP = keyEvent('Set', 'spop');
 
-/** The maximum number of members in one propagated SREM. */
 const MEMBERS_PER_SREM = 1024;
 
 const GIVEN = { complexity: 'O(N) in the members given' };
@@ -69,7 +68,7 @@ export const memberCommands = [
   ),
 ];
 
-/** Adds the arguments from an index on. Returns the number of new members. */
+/** Returns the number of new members. */
 function addMembers(set: MemberSet, request: Request, from: number): number {
   const { buffer, count } = request;
   if (set.size === 0)
@@ -92,7 +91,6 @@ export function writeSet(client: Client, set: MemberSet): void {
   for (set.rewind(); set.next();) writeMember(client, set);
 }
 
-/** Writes the members at ascending positions as a set. */
 export function writeMembersAt(client: Client, set: MemberSet, positions: readonly number[]): void {
   client.reply.setHeader(positions.length);
   set.rewind();

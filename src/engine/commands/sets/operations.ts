@@ -62,7 +62,7 @@ export const setOperationCommands = [
   stores('sdiffstore destination@0 key@1...', -3, '1.0.0', 'Stores a difference of sets.', sdiffstore),
 ];
 
-/** The sets in the arguments from one index up to but not including another one; null after an error reply. */
+/** The sets in the arguments from `from` up to but not including `to`; null after an error reply. */
 function readSets(client: Client, request: Request, from: number, to = request.count): MemberSet[] | null {
   const sets: MemberSet[] = [];
   for (let i = from; i < to; i++) {

@@ -11,7 +11,6 @@ const FEW_MEMBERS = 3;
 const ZADD = keyEvent('SortedSet', 'zadd');
 const ZINCR = keyEvent('SortedSet', 'zincr');
 
-/** The options as bits. */
 export const NX = 1;
 export const XX = 2;
 export const CH = 4;

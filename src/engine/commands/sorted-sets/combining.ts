@@ -65,7 +65,6 @@ class Operand {
     return true;
   }
 
-  /** Looks for the current member of another operand. */
   find({ bytes, start, end }: Operand): boolean {
     const { set } = this;
     if (!(set instanceof SortedSet)) return set.has(bytes, start, end);

@@ -62,7 +62,6 @@ export const operationCommands = [
   stores(`zdiffstore ${STORED}`, -4, '6.2.0', 'Stores a difference.', storing(subtract, 'zdiffstore')),
 ];
 
-/** The use of the result. It determines the valid options. */
 type Use = 'reply' | 'store' | 'count';
 
 function replying(operation: Operation): CommandHandler {
@@ -86,7 +85,7 @@ function storing(operation: Operation, name: string): CommandHandler {
     collected.clear();
     if (result === null) return;
     const { operands, aggregate } = combination;
-    // An intersection has put its smallest operand first. Like a difference, it looks up only the members of that one.
+    // An intersection has put its smallest operand first. Like a difference, it looks up only the members of the first operand.
     const readMembers = Math.min(
       countMembers(operands),
       operation === unite ? Infinity : operands[0].size * operands.length,

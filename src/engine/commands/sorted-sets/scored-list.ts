@@ -67,7 +67,7 @@ export class ScoredList {
     return this;
   }
 
-  /** Announces the maximum size that the list can reach, so that it grows there in few steps. */
+  /** Announces the maximum size of the list, so that the list grows in few steps. */
   expect(maxItems: number): void {
     this.maxItems = maxItems;
   }

@@ -49,7 +49,6 @@ export const addCommands = [
   ),
 ];
 
-/** The id argument of XADD: `*`, `<ms>-*` or a complete id. */
 type IdForm = 'next' | 'next-sequence' | 'exact';
 
 const DASH = 45;
@@ -136,7 +135,7 @@ function chooseId(client: Client, { lastId }: Stream, form: IdForm): boolean {
   }
   const follows = form === 'next-sequence' && id.hasMsOf(lastId);
   if (follows) id.set(lastId).step(1);
-  // When the sequence numbers of the wanted millisecond are exhausted, the next one is not used.
+  // When the sequence numbers of the requested millisecond are exhausted, the next millisecond is not used.
   const isValid = follows ? id.hasMsOf(lastId) : id.compare(lastId) > 0;
   return (
     isValid ||

@@ -55,7 +55,7 @@ const options = {
   lastId: new StreamId(),
 };
 
-/** Makes an entry pending for a consumer, and propagates that. */
+/** Makes an entry pending for a consumer, and propagates the change. */
 export function deliver(
   client: Client,
   entry: Entry,

@@ -10,7 +10,6 @@ import { handleOf } from '../../../data/value-types/value-type.js';
 import { claimableAtMs } from './delivery.js';
 import { NONE } from './read-options.js';
 
-/** While writes are paused, the timer tries again after this time. */
 const PAUSE_RETRY_MS = 100;
 
 export class GroupWait {
@@ -37,7 +36,7 @@ export class GroupWait {
     return true;
   }
 
-  /** Returns true if CLAIM can take an entry of the stream. Otherwise it sets the timer for the first one. */
+  /** Returns true if CLAIM can take an entry now. Otherwise it sets the timer for the first entry that will become claimable. */
   watchIdleEntries(entry: Entry): boolean {
     if (this.minIdleMs === NONE) return false;
     const stream = handleOf(entry, STREAM);

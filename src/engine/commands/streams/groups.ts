@@ -108,7 +108,7 @@ function addConsumer(entry: Entry, group: Group, name: string): Consumer {
   return consumer;
 }
 
-/** Counts a change of a group and notifies of it. WATCH ignores changes of groups. */
+/** Counts a change of a group and sends the keyspace notification. WATCH ignores changes of groups. */
 function recordChange(entry: Entry, event: KeyEvent): void {
   entry.keyspace.dirty++;
   entry.notify(event);

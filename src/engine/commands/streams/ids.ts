@@ -7,7 +7,6 @@ export const INVALID_ID = 'ERR Invalid stream ID specified as stream command arg
 
 const checked = new StreamId();
 
-/** Writes an error reply. */
 export function refuse(client: Client, error: string): false {
   client.reply.error(error);
   return false;

@@ -31,7 +31,6 @@ export function propagateClaim(client: Client, entry: Entry, group: Group, consu
   withId(writer.text('FORCE').text('JUSTID').text('LASTID'), group.lastDeliveredId);
 }
 
-/** Propagates the position of a group, with its count of read entries. */
 export function propagatePosition(client: Client, entry: Entry, group: Group): void {
   const writer = client.server.dispatcher.propagateAs(client, 7);
   if (writer === null) return;

@@ -102,7 +102,7 @@ function xreadgroup(client: Client, request: Request): void {
   }
 }
 
-/** Reads all arguments. Null after an error reply. */
+/** Null after an error reply. */
 function readSources(client: Client, request: Request, forGroup: boolean): Source[] | null {
   if (!options.read(client, request, forGroup)) return null;
   const sources: Source[] = [];
@@ -163,7 +163,6 @@ function beginReply(client: Client, request: Request, sources: readonly Source[]
   return served > 0;
 }
 
-/** Writes the key of a stream if it has entries. */
 function beginSource(
   { reply }: Client,
   request: Request,

@@ -20,7 +20,6 @@ export const DELETES = { keys: [keyAt(1, 'RW', 'delete')] };
 export const GROWS = { complexity: 'O(1)', flags: ['write', 'denyoom', 'fast'] } as const;
 export const VARIES = { tips: ['nondeterministic_output'] };
 
-/** A container of subcommands. */
 export const CONTAINER = {
   since: '5.0.0',
   group: 'stream',

@@ -101,7 +101,7 @@ export class Trimming {
     return count + this.scattered.length;
   }
 
-  /** Writes the trimming for replicas. One that depends on nodes, limits or groups is replaced by its result. */
+  /** Writes the trimming options for replicas. Trimming that depends on nodes, limits or groups is replaced by its result. */
   propagate(writer: CommandWriter, request: Request, stream: Stream): void {
     if (!this.isWanted) return;
     if (this.isRepeatable) writer.copy(request, this.from, this.to);

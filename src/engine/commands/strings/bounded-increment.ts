@@ -43,7 +43,7 @@ class Options {
   timeAt = 0;
   persists = false;
   keepsTime = false;
-  /** Whether parsing has stopped early. If it has passed a bad increment, Redis reports that instead. */
+  /** Whether parsing has stopped early. Redis reports an invalid increment before that point instead of the syntax error. */
   hasSyntaxError = false;
 }
 

@@ -31,12 +31,11 @@ import { continues, type AofEnd } from './position-marks.js';
 const SYNC_INTERVAL_MS = 1000;
 /** The maximum time for which writing is postponed because of a running fsync, as in Redis. */
 const MAX_POSTPONEMENT_MS = 2000;
-/** The same error is logged again after this time. */
+/** The same error is logged at most once in this interval. */
 const WARNING_INTERVAL_MS = 30_000;
 /** The replication stream also advances without writes. The AOF gets a new position mark after this time. */
 const MARK_INTERVAL_MS = 5000;
 
-/** The callbacks to the owner of the AOF. */
 export interface AofAppenderOwner {
   /** The position in the replication stream to which the dataset belongs; null if no replica could resume there. */
   readonly position: () => StreamPosition | null;
@@ -49,7 +48,6 @@ export interface AofAppenderOwner {
   /** Writing failed (the text of the error), or succeeds again (null). */
   onProblem(problem: string | null): void;
   onSyncFailed(problem: string): void;
-  /** Called when more of the AOF is durable. */
   onDurable(): void;
 }
 
@@ -79,7 +77,6 @@ export class AofAppender implements PropagationSink {
   syncedMark: StreamPosition | null = null;
   /** Only annotations follow this position. */
   lastCommandPosition = 0;
-  /** See {@link requestSync}. */
   private requestedPosition = 0;
   /** The fsyncs that further writes may have to wait for. A checkpoint of the journal is not one of them. */
   private syncsRunning = 0;
@@ -138,7 +135,6 @@ export class AofAppender implements PropagationSink {
     return this.buffer.length;
   }
 
-  /** Whether the AOF is durable up to a position. */
   hasSynced(position: number): boolean {
     return this.durable >= position;
   }
@@ -174,10 +170,7 @@ export class AofAppender implements PropagationSink {
     if (this.buffer.length === 0 && !this.isSynced) this.syncIfDue();
   }
 
-  /**
-   * Called when `appendfsync` has become `always`. As in Redis, the reply to that CONFIG SET waits until the earlier writes are durable
-   * too.
-   */
+  /** Called when `appendfsync` becomes `always`. As in Redis, CONFIG SET replies only when the earlier writes are durable too. */
   awaitEarlierWrites(): void {
     if (this.isSynced) return;
     this.server.heldReplies.waitFor(this.server.aofPosition);
@@ -293,10 +286,7 @@ export class AofAppender implements PropagationSink {
     return this.earlierFiles.length > 0 && this.server.config.values['min-replicas-to-acknowledge'] > 0;
   }
 
-  /**
-   * Whether writing is postponed because of a running fsync. The operating system would block the write, and with it
-   * all clients.
-   */
+  /** Whether writing is postponed because a running fsync would block the write, and with it all clients. */
   private mustWait(): boolean {
     const { server, policy } = this;
     if (this.syncsRunning === 0) return false;
@@ -315,10 +305,7 @@ export class AofAppender implements PropagationSink {
     return false;
   }
 
-  /**
-   * Writes the buffer to the operating system. After a failure it returns false and keeps the buffer for the next
-   * attempt.
-   */
+  /** After a failure it returns false, and keeps the buffer for the next attempt. */
   private write(mayUseJournal = false): boolean {
     const { buffer, server, file } = this;
     if (this.syncError !== null) return false;
@@ -421,7 +408,7 @@ export class AofAppender implements PropagationSink {
     this.repair();
   }
 
-  /** Cuts off what a failed write may have left. Writing is tried again only after that. */
+  /** Truncates what a failed write may have left. The write is retried only after that. */
   private repair(): void {
     if (this.isRepairing) return;
     this.isRepairing = true;

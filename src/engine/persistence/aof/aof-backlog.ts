@@ -22,9 +22,8 @@ export interface AofSection {
 }
 
 export interface AofBacklog {
-  /** Called when an AOF opens. @param index null for a new AOF, and for one that does not end with a mark */
+  /** @param index null for a new AOF, and for one that does not end with a mark */
   onOpened(index: BacklogIndex | null): void;
-  /** Called when the AOF continues in this increment. */
   onIncrement(sequence: number): void;
   /**
    * Called at the end of each turn. Returns true if so much of the replication stream lacks a position mark that the mark should not wait
@@ -37,7 +36,7 @@ export interface AofBacklog {
    * @param isAdvance the section follows a mark of the same history and term, so its own mark is a short one
    */
   annotate(position: StreamPosition, section: AofSection, fileBytes: number, isAdvance: boolean): string;
-  /** Called after a mark is added, with the length of the file at its end. */
+  /** @param fileBytes the length of the file at the end of the new mark */
   onMarked(fileBytes: number): void;
   /** Called when all marks have been written to the operating system. */
   onWritten(): void;

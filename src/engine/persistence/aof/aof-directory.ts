@@ -45,7 +45,7 @@ export class AofDirectory {
   mayReplaceFiles = false;
   private isLoaded = false;
   private journalRemovals = 0;
-  /** The queue of manifest changes. The first is in progress, and the others wait. */
+  /** The first change is in progress, and the others wait. */
   private readonly changes: { readonly change: ManifestChange; readonly done: Done }[] = [];
 
   constructor(
@@ -58,7 +58,6 @@ export class AofDirectory {
     this.failedSyncs = new FailedSyncs(disk, () => this.manifestPath);
   }
 
-  /** The manifest that the directory has. */
   get manifest(): Manifest {
     return this.current;
   }
@@ -68,17 +67,14 @@ export class AofDirectory {
     return this.config.values.appendfilename;
   }
 
-  /** The path of the directory. */
   get path(): string {
     return this.inDataDirectory(this.config.values.appenddirname);
   }
 
-  /** The path of a file of the AOF. */
   pathOf(name: string): string {
     return `${this.path}/${textFromBytes(name)}`;
   }
 
-  /** A path in the server's data directory. */
   inDataDirectory(name: string): string {
     return textFromBytes(`${this.config.values.dir}/${name}`);
   }
@@ -87,17 +83,16 @@ export class AofDirectory {
     return this.pathOf(`${this.baseName}.manifest`);
   }
 
-  /** The size of a file in bytes, or null when the file does not exist. */
+  /** Null if the file does not exist. */
   sizeOf(name: string): number | null {
     return this.disk.statusSync(this.pathOf(name))?.sizeBytes ?? null;
   }
 
-  /** The size in bytes of all files that would be loaded. */
+  /** Counts only the files that would be loaded. */
   sizeBytes(manifest: Manifest): number {
     return filesToLoad(manifest).reduce((sum, { name }) => sum + (this.sizeOf(name) ?? 0), 0);
   }
 
-  /** @throws the system's error */
   make(): void {
     this.locks.acquire('appenddirname');
     this.disk.makeDirectorySync(this.path);
@@ -173,7 +168,6 @@ export class AofDirectory {
     else this.publish(file, manifest, end);
   }
 
-  /** @throws the system's error */
   private write(manifest: Manifest): TemporaryFile {
     const file = this.temporaries.create('manifest');
     try {
@@ -279,7 +273,7 @@ export class AofDirectory {
     const kept = this.chooseKept();
     const history = this.current.history.filter((file) => !kept.includes(file));
     if (history.length === 0 || this.config.values['aof-disable-auto-gc']) return done();
-    // The manifest that declares them history may not be durable yet, if its last step has failed.
+    // The manifest that lists these files as history may not be durable yet, if its last step has failed.
     this.disk.syncDirectory(this.path, (error) => {
       if (error !== null) return done();
       let remaining = history.length;

@@ -22,7 +22,7 @@ import { describeWrongLength } from './corrupt-length.js';
 import { EMPTY_CHECKSUM } from './checksum.js';
 import { FileChecksums } from './file-checksums.js';
 
-/** How a file ended. `checksum` is that of its valid part. */
+/** `checksum` covers the valid part of the file. */
 export type FileOutcome =
   | { readonly kind: 'loaded'; readonly checksum: number }
   /** The file ends inside a command or a transaction. It is valid up to `completeBytes`. */
@@ -47,7 +47,6 @@ export interface AofFileLoadContext {
   readonly path: string;
   /** The position of the dataset in the replication stream. It is kept up to date. */
   readonly position: LoadedPosition;
-  /** Called with the number of bytes of this file that are loaded. */
   readonly onProgress: (bytes: number) => void;
   /** Called when a snapshot is complete. Returns why it cannot be used, or null. */
   readonly onSnapshot: (loader: KeyspaceLoader) => string | null;

@@ -33,15 +33,12 @@ export interface AofLoadContext {
  */
 export type AofEnding = 'mark' | 'cut' | 'unplaced';
 
-/** The result of loading. */
 export type AofLoadResult =
   | {
       readonly kind: 'loaded';
       /** The position of the dataset in the replication stream; null if the AOF does not say it. */
       readonly position: StreamPosition | null;
-      /** As {@link LoadedPosition.latest}. */
       readonly lastPosition: StreamPosition | null;
-      /** As {@link LoadedPosition.isAhead}. */
       readonly isAhead: boolean;
       readonly edit: AofEdit | null;
       readonly ending: AofEnding;

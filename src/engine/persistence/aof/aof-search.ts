@@ -45,7 +45,6 @@ export class AofSearch implements AofVisitor {
     private readonly goal: SearchGoal,
   ) {}
 
-  /** The last position that the search has met. */
   get latest(): StreamPosition | null {
     return this.position.latest;
   }

@@ -42,7 +42,7 @@ export class AofTail {
       }
       return problem === null;
     };
-    // An attempt before a crash has copied the tail, and may have cut a part of it.
+    // An attempt before a crash has already copied the tail, and may have truncated part of it.
     if (server.platform.disk.statusSync(path) !== null) return this.syncName(path, done);
     if (!attempt(() => (file = directory.temporaries.create('base')))) return done(problem);
     let selection: Buffer | null = null;

@@ -14,7 +14,6 @@ export interface AofVisitor {
   onFileEnd(isTorn: boolean): void;
 }
 
-/** @param done gets the problem, or null */
 export function walkIncrements(
   server: Server,
   paths: readonly string[],

@@ -80,10 +80,7 @@ export class Aof implements RewrittenAof {
         : null,
   };
 
-  /**
-   * Makes PING fail while an fsync hangs. With `appendfsync always` the reply to PING waits by itself, but not during the last fsync of a
-   * shutdown.
-   */
+  /** Makes PING fail while an fsync hangs. Under `appendfsync always` PING waits anyway, except during a shutdown's last fsync. */
   private readonly stalled: Gate = {
     rank: GateRank.StalledFsync,
     refusal: (_client, command) =>
@@ -148,12 +145,10 @@ export class Aof implements RewrittenAof {
     return this.state === 'on';
   }
 
-  /** Whether there is an open AOF that accepts commands. */
   get isOpen(): boolean {
     return this.log !== null;
   }
 
-  /** Bytes of the AOF that have not been written to the operating system yet. */
   get bufferedBytes(): number {
     return this.log?.bufferedBytes ?? 0;
   }
@@ -174,7 +169,7 @@ export class Aof implements RewrittenAof {
     return this.state === 'on' && this.log?.hasFailedToSync === false ? this.log.osWrittenOffset : 0;
   }
 
-  /** Whether a restart without a reboot would load every write from the end of its turn on. */
+  /** Whether every write would survive a restart of the process (not a reboot) once its turn of the event loop has ended. */
   get isReliable(): boolean {
     return this.state === 'on' && this.problem === null && this.log?.hasFailedToSync === false;
   }
@@ -189,7 +184,6 @@ export class Aof implements RewrittenAof {
     return this.isReliable ? (this.log?.syncedMark ?? null) : null;
   }
 
-  /** The directory of the AOF's files. */
   get path(): string {
     return this.directory.path;
   }
@@ -219,7 +213,6 @@ export class Aof implements RewrittenAof {
     return this.log?.syncedPosition ?? 0;
   }
 
-  /** Whether the settings currently require an fsync after each write. */
   get syncsEveryWrite(): boolean {
     const { appendonly, appendfsync } = this.server.config.values;
     return appendonly && appendfsync === 'always' && !this.maySkipSync;
@@ -278,8 +271,7 @@ export class Aof implements RewrittenAof {
       this.loading.end();
       this.openAtStart(end, (problem) => {
         pause.end('opening the log');
-        // Schedules a rewrite, because later position marks cannot vouch for an edited earlier file, so each start would need a full
-        // resynchronization.
+        // Later position marks cannot vouch for an edited earlier file, so without a rewrite each start needs a full resynchronization.
         if (result.kind === 'loaded' && result.edit === 'earlier file') this.rewrites.schedule();
         done(problem, position);
       });
@@ -480,7 +472,7 @@ export class Aof implements RewrittenAof {
     return this.state === 'starting';
   }
 
-  /** Switches the AOF off: what was logged is made durable, and the files stay. Always returns null, because it cannot fail. */
+  /** Makes the logged commands durable, and keeps the files. Always returns null, because it cannot fail. */
   private turnOff(): null {
     if (this.rewrites.abort()) {
       this.server.log.notice(`Killing running AOF rewrite child: ${this.server.platform.processes.pid}`);
@@ -560,7 +552,7 @@ export class Aof implements RewrittenAof {
     );
   }
 
-  /** Opens the AOF at the start. Clients are not served meanwhile. */
+  /** Clients are not served meanwhile. */
   private openAtStart(end: AofEnd, done: (problem: string | null) => void): void {
     const { server, directory, snapshots } = this;
     openAofAtStart(server, directory, snapshots, (problem, handle) => {
@@ -610,7 +602,6 @@ export class Aof implements RewrittenAof {
     else gates.add(this.misconfigured);
   }
 
-  /** Measures the files that are no longer appended to. */
   private measure(): void {
     const { directory, log } = this;
     const { manifest } = directory;
@@ -628,7 +619,6 @@ export class Aof implements RewrittenAof {
     status.aofNextRewriteBytes = this.rewrites.dueAtBytes;
   }
 
-  /** Makes the AOF durable when the server shuts down. */
   private finish({ force }: ShutdownOptions, done: (succeeded: boolean) => void): void {
     const { server, log } = this;
     if (this.state === 'starting' && !this.isFromSnapshot && !this.isReplacing) {

@@ -46,7 +46,6 @@ export function indexLines(spans: readonly Span[], forks: readonly Fork[]): stri
   return `${BEGINNING}\r\n${spans.map(spanLine).join('')}${forkLines.join('')}`;
 }
 
-/** Collects the index while an AOF is loaded. */
 export class LoadedIndex {
   private spans: Span[] = [];
   private forks: Fork[] = [];

@@ -146,7 +146,7 @@ export class CommandBase implements SnapshotReceiver, RdbSink {
     // `onComplete` is called when the snapshot is complete.
   }
 
-  /** Writes a piece of the current key. Returns true when the key is complete. */
+  /** Returns true when the current key is complete. */
   private step(): boolean {
     while (this.steps !== null && this.pieceBytes < PIECE_BYTES) {
       const next = this.steps.next();

@@ -18,7 +18,6 @@ const formatted = allocateBytes(DIGITS);
 
 export const EMPTY_CHECKSUM = 0;
 
-/** The checksum after further bytes. */
 export function extendChecksum(checksum: number, bytes: Buffer, start = 0, end = bytes.length): number {
   let crc = checksum;
   let from = start;

@@ -18,10 +18,7 @@ import { CHECKSUM_LINE_BYTES, writeChecksumLine } from './file-checksums.js';
 
 const INITIAL_BYTES = 64 * 1024;
 const MAX_KEPT_BYTES = 1024 * 1024;
-/**
- * A large buffer is kept for this many idle checks. Under heavy writes the buffer fills during each fsync, so it must outlast the second
- * between two fsyncs.
- */
+/** The idle checks for which a large buffer is kept. It must outlast the second between two fsyncs, during which it refills. */
 const MAX_IDLE_CHECKS = 15;
 
 /** A large command that stays in its buffer until it is written. */
@@ -114,7 +111,7 @@ export class CommandBuffer implements AofSection, PendingWrite {
     this.addLine(timestampLine(seconds));
   }
 
-  /** Whether the AOF says already that the dataset is at this position now. */
+  /** Whether the AOF already records that the dataset is at this position. */
   isMarked(position: StreamPosition | null): boolean {
     const { lastMark } = this;
     if (position === null) return !this.namesPosition;
@@ -251,7 +248,6 @@ export class CommandBuffer implements AofSection, PendingWrite {
   }
 }
 
-/** The annotation that `aof-timestamp-enabled` adds. */
 export function timestampLine(seconds: number): string {
   return `#TS:${seconds}\r\n`;
 }

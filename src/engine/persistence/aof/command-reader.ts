@@ -10,10 +10,8 @@ import { MAX_ARGUMENTS, Request } from '../../../base/resp/request.js';
 import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
 
-/** The results of {@link CommandReader.next}. */
 export type Found = 'command' | 'annotation' | 'more' | 'malformed';
 
-/** Where and why a file is not a valid append-only file. */
 export interface Malformation {
   /** Bytes from the start of the file to the invalid item. */
   readonly offset: number;
@@ -34,7 +32,6 @@ export interface UnfinishedString {
   readonly rest: Buffer;
 }
 
-/** The length limit of a header line. */
 const HEADER_LIMIT_BYTES = 128;
 const ANNOTATION_LIMIT_BYTES = 1024;
 
@@ -126,7 +123,7 @@ export class CommandReader {
     return this.buffer.subarray(this.wrongPosition, this.end).every((byte) => byte === 0);
   }
 
-  /** Adds a block, which may be reused afterwards. */
+  /** The caller may reuse the block afterwards. */
   feed(block: Buffer): void {
     if (this.end + block.length > this.buffer.length) {
       this.itemChecksum = this.completeChecksum;
@@ -145,7 +142,7 @@ export class CommandReader {
     this.end += block.length;
   }
 
-  /** Reads the next command or annotation. After `malformed` reading cannot continue. */
+  /** Reading cannot continue after `malformed`. */
   next(): Found {
     if (this.remaining === 0) {
       if (this.position >= this.end) return 'more';

@@ -21,7 +21,6 @@ export function aofCommands(aof: Aof): CommandSpec[] {
   ];
 }
 
-/** DEBUG subcommands, by name. */
 export function aofDebugSubcommands(aof: Aof): [string, CommandHandler][] {
   return [
     ['loadaof', (client) => loadAgain(aof, client)],
@@ -43,7 +42,7 @@ function backgroundRewrite({ rewrites }: Aof, { reply, server }: Client): void {
   }
 }
 
-/** Loads the AOF again. The client waits, and other clients get -LOADING meanwhile. */
+/** The client waits, and other clients get -LOADING meanwhile. */
 function loadAgain(aof: Aof, client: Client): void {
   const { server, reply } = client;
   if (!server.blocking.mayBlock(client)) {

@@ -11,7 +11,7 @@ const CR = 13;
 const LF = 10;
 const ITEM_STARTS = [...Buffer.from('$*#')];
 
-/** Describes the corruption; null if the file only ends early. */
+/** Null if the file only ends early. */
 export function describeWrongLength(unfinished: UnfinishedString | null): string | null {
   if (unfinished === null) return null;
   const trueLength = trueLengthOf(unfinished);

@@ -49,7 +49,6 @@ export class FileChecksums {
   /** @param verifiedBytes the file is intact up to here */
   constructor(public verifiedBytes = 0) {}
 
-  /** Describes the corruption; null if there is none. */
   get mismatch(): string | null {
     const { verifiedBytes, mismatchEnd } = this;
     return mismatchEnd === null ? null : `Checksum mismatch in bytes ${verifiedBytes} to ${mismatchEnd}`;

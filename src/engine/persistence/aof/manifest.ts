@@ -44,10 +44,9 @@ export const EMPTY_MANIFEST: Manifest = {
 const JOURNAL_HINT = ' hint "run vedette-check-aof on this manifest first"';
 const JOURNAL_DISCARDED_LINE = '# The journal was discarded';
 
-/** The length limit of a line. */
 const LINE_LIMIT_BYTES = 1024;
 
-/** A manifest that cannot be read, with the reason. The line number is 0 when the problem is not in a single line. */
+/** The line number is 0 if the problem is not in a single line. */
 export class ManifestError extends Error {
   override readonly name = 'ManifestError';
 
@@ -69,10 +68,7 @@ export class ManifestError extends Error {
   }
 }
 
-/**
- * Reads a manifest.
- * @throws ManifestError
- */
+/** @throws ManifestError */
 export function parseManifest(text: string): Manifest {
   let manifest = EMPTY_MANIFEST;
   let lineNumber = 0;
@@ -125,7 +121,6 @@ function withLine(manifest: Manifest, line: string, fail: (reason: string) => ne
   }
 }
 
-/** The text of a manifest. */
 export function formatManifest(manifest: Manifest): string {
   const line = ({ name, sequence }: AofFile, type: string): string =>
     `file ${/^[!-~]+$/.test(name) && !/["'\\]/.test(name) ? name : quoteBytes(name)} seq ${sequence} type ${type}\n`;
@@ -138,7 +133,6 @@ export function formatManifest(manifest: Manifest): string {
   ].join('');
 }
 
-/** The base and the increments, in the order in which they are loaded. */
 export function filesToLoad({ base, increments }: Manifest): readonly AofFile[] {
   return base === null ? increments : [base, ...increments];
 }
@@ -147,13 +141,11 @@ export function isEmptyManifest(manifest: Manifest): boolean {
   return manifest.base === null && manifest.increments.length === 0;
 }
 
-/** The base that the next rewrite writes. */
 export function nextBase(manifest: Manifest, baseName: string, format: 'rdb' | 'aof'): AofFile {
   const sequence = manifest.baseSequence + 1;
   return { name: `${baseName}.${sequence}.base.${format}`, sequence };
 }
 
-/** The increment that follows the last one. */
 export function nextIncrement(manifest: Manifest, baseName: string): AofFile {
   const sequence = manifest.incrementSequence + 1;
   return { name: incrementName(baseName, sequence), sequence };
@@ -163,7 +155,6 @@ export function incrementName(baseName: string, sequence: number): string {
   return `${baseName}.${sequence}.incr.aof`;
 }
 
-/** Adds the file in which the AOF continues. */
 export function withIncrement(manifest: Manifest, file: AofFile): Manifest {
   return {
     ...manifest,
@@ -192,7 +183,6 @@ export function withoutHistory(manifest: Manifest, deleted = manifest.history): 
   return { ...manifest, history: manifest.history.filter((file) => !deleted.includes(file)) };
 }
 
-/** The suffixes of the journal's two files. */
 export const JOURNAL_SUFFIXES = ['.journal-a', '.journal-b'];
 
 export function withJournal(manifest: Manifest, baseName: string): Manifest {

@@ -42,7 +42,6 @@ export interface AofEnd {
 
 export const EMPTY_AOF: AofEnd = { isMarked: false, checksum: EMPTY_CHECKSUM, index: null };
 
-/** Where another program has changed an AOF. */
 export type AofEdit = 'last file' | 'earlier file';
 
 /** The line that goes before {@link writeMark}, with its line end; empty if there is none. */
@@ -103,7 +102,7 @@ export class LoadedPosition {
   private isPresent = false;
   /** Whether the AOF names any position. */
   isMarked = false;
-  /** Null for an AOF that is as servers have written it. */
+  /** Null unless another program has edited the AOF. */
   edit: AofEdit | null = null;
   /** Whether a command or a transaction after {@link latest} has been executed. A truncated one does not count. */
   isAhead = false;
@@ -133,16 +132,12 @@ export class LoadedPosition {
     return this.last === null;
   }
 
-  /**
-   * Called when another file follows.
-   * @param wasBase the file that has ended is a base, which ends with its mark
-   */
+  /** @param wasBase the file that has ended is a base, which ends with its mark */
   nextFile(wasBase: boolean): void {
     if (this.edit !== null || (wasBase && this.isFileChecked && !this.isPresent)) this.edit = 'earlier file';
     this.isFileChecked = false;
   }
 
-  /** Called when a snapshot has become the dataset. */
   begin(position: StreamPosition | null): void {
     this.last = position;
     this.isPresent = position !== null;
@@ -156,7 +151,6 @@ export class LoadedPosition {
     this.isPresent = false;
   }
 
-  /** Called when a command or a whole transaction has been executed. */
   recordExecuted(): void {
     this.isAhead = !this.isPresent;
   }

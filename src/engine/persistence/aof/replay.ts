@@ -49,15 +49,11 @@ export class Replay {
     return this.server.suspension.isActive;
   }
 
-  /** Calls back when the suspended script has ended. */
   afterwards(callback: () => void): void {
     this.server.suspension.afterwards(callback);
   }
 
-  /**
-   * Whether the commands of this call of {@link within} have used up their time slice. The statistics show that without another clock
-   * reading.
-   */
+  /** Whether this call of {@link within} has used up its time slice. It reads the statistics, which saves a clock reading. */
   get isSliceOver(): boolean {
     return this.server.statistics.commandMilliseconds >= this.sliceEndMs;
   }
@@ -88,7 +84,6 @@ export class Replay {
     else client.reply.clear();
   }
 
-  /** Discards a transaction that the file ends in. */
   discardTransaction(): void {
     this.server.discardTransaction(this.client);
   }

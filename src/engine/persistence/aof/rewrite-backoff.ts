@@ -2,7 +2,6 @@
 import type { Logger } from '../../../base/log/logger.js';
 
 const TOLERATED_FAILURES = 3;
-/** The backoff between the retries of a failing rewrite grows up to this time. */
 const MAX_DELAY_MINUTES = 60;
 const MINUTE_MS = 60_000;
 const URGENT_DELAY_MS = 5000;

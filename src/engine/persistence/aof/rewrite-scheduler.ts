@@ -13,16 +13,13 @@ import { RewriteBackoff } from './rewrite-backoff.js';
  */
 const BYTES_PER_SLOW_WRITE_MS = 8 * 1024;
 
-/** The AOF that is rewritten. */
 export interface RewrittenAof {
-  /** The effect that a rewrite has on the AOF in its current state. */
   readonly rewriteMode: RewriteMode;
   readonly sizeBytes: number;
   /** The size of the AOF when its base was new. */
   readonly baseBytes: number;
-  /** See {@link RewriteOwner.switchLogTo}. */
   switchTo(handle: FileHandle, mode: RewriteMode): boolean;
-  /** Called when a rewrite has succeeded or failed. Not called after {@link RewriteScheduler.abort}. */
+  /** Not called after {@link RewriteScheduler.abort}. */
   onRewriteEnd(mode: RewriteMode, succeeded: boolean): void;
 }
 
@@ -59,7 +56,7 @@ export class RewriteScheduler {
     return this.isBusyElsewhere || this.server.dispatcher.deniesBlocking;
   }
 
-  /** The size of the AOF at which a rewrite begins; 0 if none begins by itself. */
+  /** The size of the AOF at which an automatic rewrite begins; 0 if automatic rewrites are off. */
   get dueAtBytes(): number {
     const { values } = this.server.config;
     const percentage = values['auto-aof-rewrite-percentage'];
@@ -68,7 +65,7 @@ export class RewriteScheduler {
     return Math.max(values['auto-aof-rewrite-min-size'] + 1, grownBytes);
   }
 
-  /** Begins a rewrite. The caller makes sure that no other rewrite is running. */
+  /** The caller makes sure that no other rewrite is running. */
   begin(): void {
     const { server } = this;
     server.persistenceStatus.aofRewrites++;
@@ -98,7 +95,6 @@ export class RewriteScheduler {
     this.schedule();
   }
 
-  /** Makes a rewrite begin as soon as possible. */
   schedule(): void {
     this.isScheduled = true;
     this.report();
@@ -109,14 +105,13 @@ export class RewriteScheduler {
     this.report();
   }
 
-  /** Aborts the running rewrite. Returns false if there is none, or if it is too late and the rewrite will complete. */
+  /** Returns false if no rewrite is running, or if it is too late and the rewrite will complete. */
   abort(): boolean {
     if (this.current?.abort() !== true) return false;
     this.ended();
     return true;
   }
 
-  /** Begins a rewrite if one is scheduled or the AOF has grown enough. */
   beginIfDue(): void {
     const { persistenceStatus: status, config, log, steadyNowMs: nowMs } = this.server;
     if (this.isRunning || this.isBusyElsewhere || status.loading !== null || status.isDatasetLost) return;

@@ -37,10 +37,7 @@ export interface RewriteOwner {
    * Called at the moment of the snapshot: commands go to this file from now on. Returns false when that is impossible.
    */
   switchLogTo(handle: FileHandle): boolean;
-  /**
-   * Called when the rewrite has ended; after an error the old base is still in use. Not called after {@link
-   * Rewrite.abort}.
-   */
+  /** After an error the old base is still in use. Not called after {@link Rewrite.abort}. */
   onDone(error: Error | null): void;
 }
 
@@ -67,7 +64,7 @@ export class Rewrite {
     private readonly received: TemporaryFile | null,
   ) {}
 
-  /** Begins. The caller makes sure that no other rewrite is running. */
+  /** The caller makes sure that no other rewrite is running. */
   begin(): void {
     try {
       this.directory.make();
@@ -81,7 +78,7 @@ export class Rewrite {
     else this.openIncrement();
   }
 
-  /** Called when another snapshot has ended. A rewrite that waited for that begins. */
+  /** Begins a rewrite that was waiting for another snapshot to end. */
   onSnapshotIdle(): void {
     // The snapshot may have ended in the middle of an execution unit.
     this.server.platform.timers.endOfTurn(() => {
@@ -89,7 +86,7 @@ export class Rewrite {
     });
   }
 
-  /** Aborts the rewrite. Returns false when it is too late for that; then the rewrite will complete. */
+  /** Returns false if it is too late, and the rewrite will complete. */
   abort(): boolean {
     if (this.state === 'committing') return false;
     if (this.state === 'over') return true;

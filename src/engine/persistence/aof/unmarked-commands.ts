@@ -6,7 +6,7 @@
  */
 import type { Request } from '../../../base/resp/request.js';
 
-/** More than this cannot be an incomplete write, so another program has written to the AOF. */
+/** An incomplete write is never larger than this, so more bytes show that another program has written to the AOF. */
 const MAX_WRITE_BYTES = 8 * 1024 * 1024;
 
 export interface LoggedCommand {
@@ -54,7 +54,6 @@ export class UnmarkedCommands {
     if (command.start - this.start > MAX_WRITE_BYTES) this.release();
   }
 
-  /** Releases the waiting commands for execution. */
   release(): void {
     if (this.count > 0) this.isReleased = true;
   }

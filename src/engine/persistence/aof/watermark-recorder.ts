@@ -24,7 +24,6 @@ export class WatermarkRecorder {
   acknowledged: AcknowledgedWrite | null = null;
   private base: Pick<Watermark, 'baseSequence' | 'baseBytes' | 'baseTimes'> = { baseSequence: 0 };
   private increments: Watermark['increments'] = [];
-  /** The increment that is being appended to. */
   private current: OpenIncrement | null = null;
   private recordedPosition = 0;
   private recordedAtMs = -Infinity;
@@ -77,7 +76,6 @@ export class WatermarkRecorder {
     }
   }
 
-  /** @throws the system's error */
   private record(syncedFileBytes: number): void {
     const { directory, acknowledged, current } = this;
     const { base, increments } = directory.manifest;

@@ -65,7 +65,6 @@ export class WatermarkFile {
     return watermark?.directory === this.directoryId ? watermark : null;
   }
 
-  /** @throws the system's error */
   write(watermark: Omit<Watermark, 'directory' | 'file'>): void {
     this.open ??= {
       directory: this.directoryId,

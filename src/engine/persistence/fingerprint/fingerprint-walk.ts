@@ -21,7 +21,6 @@ const PAUSE_MS = 4;
 const KEY_COST_BYTES = 128;
 const PAGE_COST_BYTES = 1024;
 
-/** A database at the beginning of the walk. */
 interface Section {
   readonly index: number;
   readonly records: UnsavedRecords;

@@ -26,7 +26,6 @@ const element = new Hasher();
 export class ValueHasher {
   /** The caller resets this hasher, and may add the key first. */
   readonly hasher = new Hasher();
-  /** The work of the last step. */
   workBytes = 0;
   /** The bytes or elements that are done. */
   private position = 0;
@@ -66,7 +65,7 @@ export class ValueHasher {
 
   private stepString(value: Value): boolean {
     const { bytes, start, length } = value;
-    // PFCOUNT on a replica updates the cached cardinality there alone.
+    // PFCOUNT on a replica updates the cached cardinality only on that replica.
     if (this.position === 0 && isHyperLogLog(value)) {
       this.hasher.range(bytes, start, start + CARDINALITY_AT);
       this.position = HEADER_BYTES;

@@ -17,10 +17,7 @@ export class FileLoad {
   private timer: Timer | null = null;
   private isStopped = false;
 
-  /**
-   * Begins to load.
-   * @param done called once, unless the load is stopped: with null, an RdbError, or a system error
-   */
+  /** @param done called once, unless the load is stopped: with null, an RdbError, or a system error */
   constructor(
     private readonly platform: Platform,
     private readonly loader: KeyspaceLoader,
@@ -35,7 +32,7 @@ export class FileLoad {
     });
   }
 
-  /** Stops the load. `done` is not called any more. */
+  /** `done` is not called afterwards. */
   stop(): void {
     this.isStopped = true;
     this.close();

@@ -45,17 +45,13 @@ export interface LoadOptions {
   readonly keyDelayMicroseconds: number;
 }
 
-/** The fields of a snapshot that the server uses. */
 export interface SnapshotFacts {
   /** The replication state at the moment of the snapshot, or null. */
   readonly replication: { readonly id: string; readonly offset: number; readonly term?: string } | null;
   /** The database that the replication stream had selected; 0 when the snapshot does not say. */
   readonly streamDatabase: number;
   readonly functions: readonly string[];
-  /**
-   * Expired keys that were left out. Only listed if the snapshot has a replication state, because replicas may then
-   * have them.
-   */
+  /** The expired keys that were left out. They are listed only with a replication state, because replicas may still have them. */
   readonly expiredKeys: readonly ExpiredKey[];
 }
 
@@ -67,7 +63,6 @@ export interface ExpiredKey {
 export class KeyspaceLoader implements RdbSink {
   readonly reader: RdbReader;
   keysLoaded = 0;
-  /** The total number of keys announced by the databases so far. */
   keysAnnounced = 0;
   keysExpired = 0;
   emptyKeysSkipped = 0;
@@ -95,7 +90,7 @@ export class KeyspaceLoader implements RdbSink {
     this.reader = new RdbReader(this, { limits: keyspace.limits, verifyChecksum, lendsEntries: true });
   }
 
-  /** The facts of the snapshot. Valid when it is complete. */
+  /** Valid when the snapshot is complete. */
   get facts(): SnapshotFacts {
     const position = positionInFields(this.aux);
     return {

@@ -23,7 +23,7 @@ export class SnapshotCheck implements RdbSink {
     });
   }
 
-  /** Checks the next bytes. Returns the reason why the snapshot cannot be loaded, or null. */
+  /** Returns the reason why the snapshot cannot be loaded, or null. */
   push(bytes: Buffer): string | null {
     return this.reader.isComplete ? null : refusalOf(() => this.reader.push(bytes));
   }
@@ -56,7 +56,6 @@ export class SnapshotCheck implements RdbSink {
   onEnd(): void {}
 }
 
-/** Runs a reader. Returns the reason why its snapshot cannot be loaded, or null. */
 export function refusalOf(read: () => void): string | null {
   try {
     read();

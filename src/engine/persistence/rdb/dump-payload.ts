@@ -189,7 +189,6 @@ export function decodePayloadIn(
   }
 }
 
-/** The payload of FUNCTION DUMP: the sources of all libraries. */
 export function encodeFunctionsPayload(sources: readonly string[]): Buffer {
   const output = new RdbOutput(false);
   for (const source of sources) writeFunction(output, source);

@@ -20,7 +20,6 @@ const END_MARK_BYTES = 40;
 
 /** A key with its undecoded value. The scanner reuses the object and its bytes. */
 export class RawEntry extends ValueExtent {
-  /** The version of the snapshot. */
   version = 0;
   database = 0;
   /** Unix time; -1 for none. */
@@ -85,7 +84,7 @@ export class EntryScanner {
     if (this.reader.isComplete) this.addRest(this.reader.takeRest());
   }
 
-  /** Called at the end of the bytes. @throws RdbError */
+  /** @throws RdbError */
   end(): void {
     const { reader } = this;
     if (!reader.isComplete) reader.resume();

@@ -35,12 +35,12 @@ export class LargeDumpReader {
     this.input.mayExpand = mayExpand;
   }
 
-  /** The result. Null until the whole payload has been read. */
+  /** Null until the whole payload has been read. */
   get outcome(): DecodedDump<DetachedValue> | null {
     return this.decoded;
   }
 
-  /** Reads a slice. Returns true when there is an outcome. */
+  /** Returns true when there is an outcome. */
   readSlice(): boolean {
     if (this.decoded !== null) return true;
     if (this.summedBytes < this.payload.length) this.sumSlice();

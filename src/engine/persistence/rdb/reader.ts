@@ -21,7 +21,6 @@ import { readModuleName, skipModuleValue } from './module-data.js';
 import { beginSupportedLoad } from './unsupported-types.js';
 import { loadFast, type Load } from '../../../data/value-types/index.js';
 
-/** A key with its attributes in the snapshot. */
 export interface RdbEntry {
   readonly key: string;
   /** The key as a range of bytes. Valid only while the sink is called. */
@@ -82,7 +81,6 @@ function textOf({ bytes, start, length }: ByteRange): string {
   return sliceBytes(bytes, start, length);
 }
 
-/** The item that is read next. */
 export type ReaderState =
   'magic' | 'opcode' | 'key' | 'value' | 'module data' | 'hash template' | 'checksum' | 'complete' | 'failed';
 
@@ -169,7 +167,6 @@ export class RdbReader {
     this.isPaused = true;
   }
 
-  /** Continues after {@link pause}. */
   resume(): void {
     this.isPaused = false;
     this.run();
@@ -179,10 +176,7 @@ export class RdbReader {
     return this.isPaused;
   }
 
-  /**
-   * Called at the end of the input.
-   * @throws RdbError when the snapshot is not complete
-   */
+  /** @throws RdbError if the snapshot is not complete */
   end(): void {
     if (this.state !== 'complete') this.fail('truncated', 'Unexpected end of the RDB file');
   }
@@ -192,7 +186,7 @@ export class RdbReader {
     return this.input.takeRest();
   }
 
-  /** Throws an error, by default with the reader's offset. The sink may call it, too. */
+  /** The sink may call this method too. */
   fail(code: RdbErrorCode, reason: string, offset = this.input.offset): never {
     this.sink.onEntriesEnd?.();
     this.failedAt = this.state;

@@ -51,7 +51,6 @@ export class RdbWriter {
   }
 }
 
-/** Writes the magic and version that a snapshot begins with. */
 export function writeMagic(output: RdbOutput, version: WritableRdbVersion): void {
   output.rawText(magicOf(version));
 }

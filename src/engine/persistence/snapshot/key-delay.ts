@@ -3,7 +3,6 @@
  * negative, one microsecond per that number of keys. Timers are not that precise, so delays are added up.
  */
 
-/** Shorter delays are added up until they reach this value. */
 const MIN_DELAY_MS = 1;
 
 export class KeyDelay {
@@ -11,18 +10,16 @@ export class KeyDelay {
 
   constructor(private microseconds: number) {}
 
-  /** Whether a delay is configured. */
   get isSet(): boolean {
     return this.microseconds !== 0;
   }
 
-  /** Changes the delay. The time that is owed from the old delay is dropped. */
+  /** The time that is still owed from the old delay is dropped. */
   change(microseconds: number): void {
     this.microseconds = microseconds;
     this.owedMs = 0;
   }
 
-  /** Adds the delay for one key. */
   add(): void {
     const { microseconds } = this;
     this.owedMs += microseconds >= 0 ? microseconds / 1000 : 1 / (-microseconds * 1000);

@@ -18,13 +18,10 @@ export function syncWhileWriting(handle: FileHandle, callback: (error: Error | n
   else handle.syncConcurrently(callback);
 }
 
-/**
- * The header, the checksum and the trailer that make a file of a snapshot's bytes. {@link SnapshotFrame} makes an RDB
- * file.
- */
+/** Adds the header, the checksum and the trailer to a snapshot's bytes. {@link SnapshotFrame} makes an RDB file. */
 export type FileFrame = Pick<SnapshotFrame, 'header' | 'body' | 'trailer'>;
 
-/** The object that gets the bytes back when they are in the file. */
+/** Gets its buffers back when they have been written to the file. */
 export interface BytesOwner {
   recycle(bytes: Buffer): void;
 }
@@ -49,7 +46,7 @@ const LOW_WATER_BYTES = 3 * 1024 * 1024;
 export class SnapshotFile implements SnapshotReceiver {
   private pendingBytes = 0;
   private isBehind = false;
-  /** Null if it could not be created. */
+  /** Null if the file could not be created. */
   private readonly temporary: TemporaryFile | null = null;
   private unsyncedBytes = 0;
   private state: 'writing' | 'finished' | 'published' | 'failed' | 'aborted' = 'writing';

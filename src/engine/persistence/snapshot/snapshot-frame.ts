@@ -12,7 +12,6 @@ import { makeTrailer, writeAux, writeFunction, writeMagic } from '../rdb/writer.
 
 export interface FrameContents {
   readonly version: WritableRdbVersion;
-  /** Names and values, in order. */
   readonly aux: readonly (readonly [name: string, value: string])[];
   /** Sources of the function libraries. */
   readonly functions: readonly string[];
@@ -39,7 +38,7 @@ export class SnapshotFrame {
     return bytes;
   }
 
-  /** Adds bytes of the body to the checksum. They are not kept. */
+  /** Adds the bytes to the checksum, and does not keep them. */
   body(bytes: Buffer): void {
     this.crc?.update(bytes);
   }
@@ -59,14 +58,12 @@ export interface StreamPosition {
   readonly term?: string;
 }
 
-/** The state of the server that goes into the aux fields. */
 export interface Origin {
   readonly redisVersion: string;
   readonly nowMs: number;
   readonly usedMemoryBytes: number;
   /** Null when a replica cannot continue the stream from this snapshot. */
   readonly position: StreamPosition | null;
-  /** True for the base of an append-only file. */
   readonly isAofBase: boolean;
 }
 
@@ -87,7 +84,6 @@ export const KEEPS_EXPIRED_FIELD = 'keeps-expired';
 
 /** A field of Redis 8: the atomic slot migration that was running. */
 export const REDIS_MOVE_FIELD = 'cluster-asm-task';
-/** The fields about slot moves. */
 export const MOVE_FIELDS: readonly string[] = [OPEN_IMPORTS_FIELD, REDIS_MOVE_FIELD, VALKEY_IMPORT_FIELD];
 
 /** The position that {@link auxFields} has stored; null without one. */

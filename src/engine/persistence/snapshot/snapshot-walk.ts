@@ -40,9 +40,8 @@ export interface SnapshotReceiver {
    * The receiver may pause or abort the walk in this call.
    */
   onBytes(bytes: Buffer, walk: SnapshotWalk): void;
-  /** The last bytes have been given. */
   onComplete(): void;
-  /** The snapshot was aborted. The bytes so far are useless. */
+  /** The bytes received so far are useless. */
   onAborted(reason: string): void;
 }
 
@@ -53,7 +52,6 @@ export interface SnapshotOptions {
   readonly compression: boolean;
   /** `rdb-key-save-delay`. */
   readonly keyDelayMicroseconds: number;
-  /** Returns the access values to write for a key. */
   readonly accessOf: (entry: Entry) => Access;
 }
 
@@ -91,10 +89,7 @@ export class SnapshotWalk implements SnapshotObserver {
 
   private readonly output: RdbOutput;
   private readonly writer: RdbWriter;
-  /**
-   * Entries that were serialised in advance because they were about to change. They must not be written in the middle
-   * of a large entry.
-   */
+  /** Entries that were serialised in advance, before a change. They must not be written in the middle of a large entry. */
   private readonly earlyOutput: RdbOutput;
   private readonly earlyWriter: RdbWriter;
   private readonly number: number;
@@ -170,7 +165,6 @@ export class SnapshotWalk implements SnapshotObserver {
     runToEnd(this.earlyWriter.entry(entry, entry, expireAtMs, access));
   }
 
-  /** Holds the bytes back until {@link resume}. */
   pause(): void {
     this.isPaused = true;
   }
@@ -180,7 +174,7 @@ export class SnapshotWalk implements SnapshotObserver {
     this.schedule();
   }
 
-  /** Applies a new `rdb-key-save-delay`. A wait under the old value ends. */
+  /** A wait under the old `rdb-key-save-delay` ends. */
   changeKeyDelay(microseconds: number): void {
     this.delay.change(microseconds);
     if (this.timer === null) return;
@@ -195,7 +189,7 @@ export class SnapshotWalk implements SnapshotObserver {
     this.output.recycle(bytes);
   }
 
-  /** Aborts the snapshot. The receiver is notified, and nothing is called afterwards. */
+  /** The receiver is notified, and nothing is called afterwards. */
   abort(reason: string): void {
     if (!this.isRunning) return;
     this.end();

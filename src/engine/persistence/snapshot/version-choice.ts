@@ -30,7 +30,6 @@ export interface Reader {
   readonly name: string;
 }
 
-/** The form in which a replica gets its snapshot. */
 export interface SnapshotFormat {
   readonly version: WritableRdbVersion;
   readonly backLengths: BackLengthForm;
@@ -60,7 +59,6 @@ export function versionOfKey(found: ExtendedKey, reader: Reader): WritableRdbVer
   return versionFor(found.extension, reader.dialect) ?? new UnwritableData(cannotHold(found, reader.name));
 }
 
-/** The reason why a key is not written for a reader. */
 export function cannotHold({ databaseIndex, key, extension }: ExtendedKey, readerName: string): string {
   const shown = quoteBytes(key.slice(0, MAX_SHOWN_KEY_LENGTH));
   return `the key ${shown} of database ${databaseIndex} ${describeExtension(extension)}, which ${readerName} cannot hold`;

@@ -22,7 +22,6 @@ export class FunctionStore implements FunctionLibraries {
 
   constructor(private readonly scripting: Scripting) {}
 
-  /** The engine that runs the functions. The first use creates it. */
   get engine(): ScriptEngine {
     if (this.createdEngine !== null) return this.createdEngine;
     const engine = this.scripting.createEngine();

@@ -12,7 +12,6 @@ import type { LuaValue } from '../lua/value.js';
 /** Tables that are nested deeper are packed as nil. */
 const MAX_NESTING = 16;
 const UNPACK_ALL = 0;
-/** Converts bytes to a number. */
 const view = new DataView(new ArrayBuffer(8));
 
 export function openMessagePack(machine: Machine): void {

@@ -21,7 +21,6 @@ const MAX_ALIGNMENT = 8;
 const NUMBER_BYTES = 8;
 const view = new DataView(new ArrayBuffer(NUMBER_BYTES));
 
-/** One directive of a format. */
 type Item =
   | { readonly kind: 'integer'; readonly bytes: number; readonly isSigned: boolean }
   | { readonly kind: 'float' | 'double' }
@@ -103,7 +102,6 @@ class FormatReader {
     }
   }
 
-  /** The number of padding bytes before an item at an offset. */
   paddingBefore(item: Item, offset: number): number {
     const size = sizeOf(item);
     if (item.kind === 'characters' || item.kind === 'padding' || item.kind === 'string') return 0;

@@ -4,12 +4,10 @@ import { Closure, type Cell, type Prototype } from './function.js';
 import type { Machine } from './machine.js';
 import { noValues, type LuaValue } from './value.js';
 
-/** The maximum depth of nested calls. */
 const MAX_FRAMES = 20_000;
 const NO_VALUES = noValues();
 const NO_CELLS: readonly Cell[] = [];
 
-/** Creates a closure inside the function of a frame. */
 export function closureOf(prototype: Prototype, stack: LuaValue[], frame: LuaFrame): Closure {
   const { base, chunkValues, closure } = frame;
   const { upvalues } = prototype;
@@ -55,5 +53,4 @@ export function enter(
   return frame;
 }
 
-/** The calls of a script are nested too deeply. */
 export class StackOverflow extends Error {}

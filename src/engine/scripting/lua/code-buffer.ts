@@ -14,7 +14,6 @@ const CONSTANT_BYTES = 32;
 export class CodeBuffer {
   readonly prototypes: Prototype[] = [];
   readonly chunkValues = noValues();
-  /** The next free register. */
   free = 0;
   private readonly code: number[] = [];
   /** The operand lists of all calls, and the positions of the instructions that refer to them. */
@@ -31,7 +30,7 @@ export class CodeBuffer {
     return this.code.length;
   }
 
-  /** Emits an instruction; returns its position. */
+  /** Returns the position of the instruction. */
   emit(
     op: Op,
     a: number,

@@ -21,7 +21,6 @@ const TOKEN_BYTES = 200;
 const MAX_TOKENS = 2 ** 23;
 
 /**
- * Compiles a chunk of source.
  * @param limitBytes the memory that the compiler may take
  * @throws LuaSyntaxError
  */

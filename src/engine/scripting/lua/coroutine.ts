@@ -3,7 +3,6 @@ import type { Callback, Closure, LuaFunction } from './function.js';
 import type { Heap } from './heap.js';
 import { noValues, type LuaValue } from './value.js';
 
-/** A running Lua function. */
 export class LuaFrame {
   readonly isLua = true;
   /** Index of the next instruction. */
@@ -35,7 +34,6 @@ export class CallbackFrame {
 
 export type Frame = LuaFrame | CallbackFrame;
 
-/** The receiver of a function's results. */
 export interface ResultTarget {
   /**
    * `registers`: the results go to registers of the calling Lua function. `test`: the truth of the first result decides
@@ -63,7 +61,6 @@ export class Coroutine {
   stack = noValues();
   readonly frames: Frame[] = [];
   status: 'suspended' | 'running' | 'normal' | 'dead' = 'suspended';
-  /** The coroutine that resumed this one. */
   resumer: Coroutine | null = null;
 
   constructor(
@@ -81,7 +78,6 @@ export class Coroutine {
     return bytes;
   }
 
-  /** Gives the stack at least this many slots. */
   reserve(length: number): void {
     const { stack } = this;
     while (stack.length < length) {

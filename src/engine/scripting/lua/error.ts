@@ -1,7 +1,6 @@
 /** The errors of scripts. A script can raise any Lua value as an error, and `pcall` returns it. */
 import type { LuaValue } from './value.js';
 
-/** The place in the source where an error was raised. */
 export interface SourcePosition {
   readonly source: string;
   readonly line: number;

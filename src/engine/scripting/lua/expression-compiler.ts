@@ -378,7 +378,6 @@ function isOpenEnded(expression: Expression): boolean {
   return expression.kind === 'call' || expression.kind === 'vararg';
 }
 
-/** The name of a value in the source, for error texts. */
 export function nameOf(expression: Expression): OperandName | null {
   switch (expression.kind) {
     case 'local':

@@ -3,7 +3,6 @@ import type { Coroutine } from './coroutine.js';
 import type { Machine } from './machine.js';
 import type { LuaValue } from './value.js';
 
-/** The source of an upvalue when a closure is created. */
 export interface UpvalueSource {
   /** Whether the cell is in a register of the enclosing function. Otherwise it is an upvalue of that function. */
   readonly fromRegister: boolean;
@@ -16,7 +15,6 @@ export interface OperandName {
   readonly name: string;
 }
 
-/** A compiled function. */
 export interface Prototype {
   readonly chunkName: string;
   /** The function's number in the syntax tree. */
@@ -44,7 +42,6 @@ export class Cell {
   constructor(public value: LuaValue) {}
 }
 
-/** A function written in Lua. */
 export class Closure {
   readonly typeName = 'function';
   constructor(

@@ -4,7 +4,6 @@
  * of the limit.
  */
 
-/** The share of the limit that may be allocated between two measurements. */
 const MEASUREMENT_SHARE = 0.25;
 
 export class Heap {

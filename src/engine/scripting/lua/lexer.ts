@@ -84,7 +84,6 @@ export class Lexer {
   text = '';
   number = 0;
   line = 1;
-  /** The line of the previous token. */
   previousLine = 1;
 
   private position = 0;
@@ -136,12 +135,10 @@ export class Lexer {
     return this.peeked.kind;
   }
 
-  /** Refuses the source at the current token. */
   fail(reason: string): never {
     this.failNear(reason, this.tokenDisplayText());
   }
 
-  /** Refuses the source without naming a token. */
   failWithoutToken(reason: string): never {
     throw new LuaSyntaxError(`${chunkDisplayName(this.chunkName)}:${this.line}: ${reason}`);
   }

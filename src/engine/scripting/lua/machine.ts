@@ -32,7 +32,6 @@ const LOOP_VALUE_NAMES = ['initial value', 'limit', 'step'];
 
 export class Machine {
   readonly globals: LuaTable;
-  /** The metatable of all strings. */
   stringMetatable: LuaTable | null = null;
   /** The function `next`. Loops with it skip the function call. */
   nextFunction: LuaFunction | null = null;
@@ -40,7 +39,6 @@ export class Machine {
   ipairsStep: LuaFunction | null = null;
   /** Identifies the instruction that has last called an `InPlaceFunction`, as a key for caches. Two may share a number. */
   callSite = 0;
-  /** The running coroutine. */
   current: Coroutine;
   /** The results of the script. Valid after {@link run} has returned true. */
   results: readonly LuaValue[] = [];
@@ -211,7 +209,7 @@ export class Machine {
     throw new LuaRuntimeError(text);
   }
 
-  /** Raises an error with only this text. Lua omits the position in errors that its core raises in a C function. */
+  /** Lua omits the position in errors that its core raises in a C function. */
   failWithoutPosition(text: string): never {
     throw new LuaError(text, this.position());
   }
@@ -376,7 +374,6 @@ export class Machine {
     return names?.[operand] ?? null;
   }
 
-  /** The first free position of the stack. */
   private stackEnd(): number {
     const { frames } = this.current;
     // V8 looks the index -1 up as a name, which is slow.

@@ -120,7 +120,6 @@ function shortDecimalValue(text: string): number {
   return divisor === 0 ? value : value / divisor;
 }
 
-/** The number that a string represents, or undefined. */
 export function stringToNumber(text: string): number | undefined {
   const plain = shortDecimalValue(text);
   if (plain >= 0) return plain;
@@ -135,7 +134,6 @@ export function stringToNumber(text: string): number | undefined {
   return sign === '-' ? -value : value;
 }
 
-/** The value of any number of hexadecimal digits. */
 export function hexNumber(digits: string): number {
   return Number(`0x${digits}`);
 }

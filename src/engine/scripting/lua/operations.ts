@@ -16,7 +16,6 @@ const MAX_CHAIN = 100;
 /** The longest string that V8 allows. */
 const MAX_STRING_BYTES = 512 * 1024 * 1024 - 25;
 
-/** The metamethod of a value, or undefined. */
 export function metamethod(machine: Machine, value: LuaValue, event: string): LuaValue {
   return machine.metatableOf(value)?.getString(event);
 }
@@ -173,7 +172,6 @@ export function concatenate(machine: Machine, left: LuaValue, right: LuaValue, a
   machine.invoke(handler, [left, right], { kind: 'registers', at, count: 1 });
 }
 
-/** Raises an error if a string would be too long for V8. */
 export function checkStringLength(machine: Machine, lengthBytes: number): void {
   if (lengthBytes > MAX_STRING_BYTES) machine.fail('not enough memory');
 }

@@ -12,7 +12,7 @@ const TABLE_BYTES = 180;
 const SPARE_BYTES = 144;
 const ARRAY_ELEMENT_BYTES = 8;
 const HASH_ENTRY_BYTES = 64;
-/** A limit, because V8 aborts the process when an array grows to about twice this length. */
+/** V8 aborts the process when an array grows to about twice this length. */
 const MAX_ELEMENTS = 2 ** 26;
 /** A hash with fewer empty slots is not compacted. */
 const COMPACT_MINIMUM = 16;
@@ -95,7 +95,6 @@ export class LuaTable {
     this.setHashed(key, value);
   }
 
-  /** Adds an element after the last one. */
   append(value: LuaValue): void {
     const { array } = this;
     this.accountElements(1);

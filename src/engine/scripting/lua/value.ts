@@ -30,7 +30,6 @@ export function typeName(value: LuaValue): LuaTypeName {
   return value === undefined ? 'nil' : value.typeName;
 }
 
-/** All values except nil and false are true. */
 export function isTruthy(value: LuaValue): boolean {
   return value !== undefined && value !== false;
 }

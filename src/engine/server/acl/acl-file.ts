@@ -33,7 +33,7 @@ interface LineContents {
 const NOTHING_CHANGED =
   'WARNING: ACL errors detected, no change to the previously active ACL rules was performed';
 
-/** Reads the text of an ACL file. `name` is the name of the file in error texts. */
+/** @param name the name of the file in error texts */
 export function readAclFile(text: string, name: string, context: RuleContext): AclFileContents {
   const users = new BytesMap<User>();
   const warnings: string[] = [];
@@ -67,7 +67,6 @@ export function readAclFile(text: string, name: string, context: RuleContext): A
   return { kind: 'errors', text: errors + NOTHING_CHANGED };
 }
 
-/** The text of an ACL file with these users. */
 export function writeAclFile(users: Iterable<User>): string {
   let text = '';
   for (const user of users) text += `user ${user.name} ${user.rules().join(' ')}\n`;

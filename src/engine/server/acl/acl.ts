@@ -184,7 +184,7 @@ export class Acl {
     return `NOPERM ${describeDenial(user, command, denial, null)}`;
   }
 
-  /** The reason why a user may not run a command; null: it may. */
+  /** Null if the user may run the command. */
   check(user: User, command: Command, request: Request, databaseIndex: number): Denial | null {
     if (user.allowsEverything) return null;
     return user.denialFor(command, request, this.scopeOf(databaseIndex));
@@ -214,7 +214,6 @@ export class Acl {
     );
   }
 
-  /** Records a failed authentication. */
   recordFailedAuthentication(client: Client, username: string): void {
     this.server.statistics.aclDeniedAuth++;
     const context = client.transaction === null ? 'toplevel' : 'multi';
@@ -260,7 +259,6 @@ export class Acl {
     }
   }
 
-  /** A changed copy of a user, or the error text. */
   private userAfter(
     existing: User | undefined,
     name: string,

@@ -6,7 +6,6 @@ import type { Request } from '../../../base/resp/request.js';
 import type { Command } from '../dispatch/command.js';
 import type { RuleProblem } from './rule-error.js';
 
-/** The databases of a command that is being checked. */
 export interface DatabaseScope {
   /** The database in which the command would run. */
   readonly selected: number;
@@ -14,7 +13,7 @@ export interface DatabaseScope {
 }
 
 const LIST_PREFIX = 'db=';
-/** A limit, because each number in a list takes many times the memory of its digits. */
+/** Each number in a list takes many times the memory of its digits. */
 const MAX_LISTED_DATABASES = 1_000_000;
 
 const DATABASE_POSITIONS: ReadonlyMap<string, readonly number[]> = new Map([

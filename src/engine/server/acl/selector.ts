@@ -50,7 +50,6 @@ export class Selector {
     );
   }
 
-  /** True if every key may be read. */
   get readsEveryKey(): boolean {
     return this.allowsAllKeys || this.keyPatterns.some(({ text, read }) => read && text === '*');
   }
@@ -143,7 +142,6 @@ export class Selector {
     return this.channelPatterns.map((pattern) => `&${pattern}`).join(' ');
   }
 
-  /** The rules that produce this selector. */
   describe(): string {
     const keys = this.describeKeys();
     const channels = this.describeChannels();

@@ -12,7 +12,6 @@ import { Selector, type Denial } from './selector.js';
 
 const HASH_FORM = /^[0-9a-f]{64}$/;
 
-/** The data that rules refer to. */
 export interface RuleContext {
   readonly commands: CommandNames;
   readonly hash: Hashing;

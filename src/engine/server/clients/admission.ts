@@ -24,8 +24,8 @@ const MAX_OBSERVERS = 32;
 export class Admission implements Gate {
   readonly rank = GateRank.Admission;
   /**
-   * The descriptors from this number on are reserved for files. The system hands out the lowest free one, so all lower ones are in use
-   * then.
+   * Descriptors from this number on are reserved for files. The system assigns the lowest free one, so reaching it means that all lower
+   * ones are in use.
    */
   firstSpareDescriptor = Infinity;
   /** The clients on probation, the oldest first. */
@@ -38,7 +38,7 @@ export class Admission implements Gate {
     return `ERR max number of ${this.server.cluster === null ? 'clients' : 'clients + cluster connections'} reached`;
   }
 
-  /** @param descriptor that of the new connection */
+  /** @param descriptor the file descriptor of the new connection */
   judge(descriptor: number): 'admit' | 'probation' | 'refuse' {
     const { clients, clusterUsage, config } = this.server;
     if (descriptor >= this.firstSpareDescriptor) return 'refuse';

@@ -7,7 +7,6 @@ const CLIENT_BYTES = 2048;
 export interface ClientMemory {
   /** Unexecuted input. */
   readonly queryBytes: number;
-  /** Free space of the input buffer. */
   readonly spareQueryBytes: number;
   /** Queued commands and watched keys. */
   readonly transactionBytes: number;

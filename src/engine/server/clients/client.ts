@@ -56,7 +56,7 @@ export class Client implements ConnectionHandler {
   kind: ClientKind = 'normal';
   /** Whether the client has a member's login, and so is hidden; see internal-traffic.ts. */
   isHidden = false;
-  /** Counts this client's bytes. */
+  /** The statistics in which this client's bytes are counted. */
   statistics: Statistics;
 
   /** The command being executed, or last executed. */
@@ -112,12 +112,10 @@ export class Client implements ConnectionHandler {
   hasUsedAsking = false;
   noEvict = false;
   noTouch = false;
-  /** CLIENT TRACKING is on. */
   tracking: TrackingState | null = null;
   /** The connection closes after the output is written. No further command is read. */
   closeAfterReply = false;
   closed = false;
-  /** True while this client is in the server's list of clients to flush. */
   flushScheduled = false;
   /** The replication offset after this client's last write. WAIT waits for it. */
   lastWriteOffset = 0;
@@ -134,10 +132,7 @@ export class Client implements ConnectionHandler {
   isScript = false;
   /** The client that called the running script, if this is the client of a script. */
   caller: Client | null = null;
-  /**
-   * True for a master's stream and for a file that is being loaded. READONLY, OOM, expiry and ACL rules do not
-   * apply to them.
-   */
+  /** True for a master's stream and for a file that is being loaded. READONLY, OOM, expiry and ACL rules do not apply. */
   isTrusted = false;
   /** True if the client's changes are propagated. False while a file is loaded, because its commands are in the AOF already. */
   propagates = true;
@@ -174,7 +169,7 @@ export class Client implements ConnectionHandler {
   totalBytesIn = 0;
   totalBytesOut = 0;
   totalCommands = 0;
-  /** The time that the server has spent on its commands. */
+  /** The time that the server has spent on this client's commands. */
   commandMs = 0;
   infoRequests = 0;
 
@@ -208,7 +203,6 @@ export class Client implements ConnectionHandler {
     this.lastInteractionMs = nowMs;
   }
 
-  /** Called after a successful authentication. */
   authenticateAs(user: User): void {
     this.user = user;
     this.authenticated = true;
@@ -216,7 +210,6 @@ export class Client implements ConnectionHandler {
     this.server.clients.internalTraffic.classify(this);
   }
 
-  /** Whether the client has to give a password before other commands. */
   get needsAuthentication(): boolean {
     return !this.authenticated && !this.server.acl.defaultUser.isOpen;
   }
@@ -225,16 +218,12 @@ export class Client implements ConnectionHandler {
     return this.mode;
   }
 
-  /** Sets the mode of CLIENT REPLY. */
   set replyMode(mode: ReplyMode) {
     this.mode = mode;
     this.reply.isMuted = mode === 'off';
   }
 
-  /**
-   * Suppresses the replies of the command that begins. In mode `skip-next` this is the command after CLIENT REPLY
-   * SKIP.
-   */
+  /** Suppresses the replies of the command that begins. In mode `skip-next` that is the command after CLIENT REPLY SKIP. */
   muteCommand(): void {
     if (this.mode === 'skip-next') this.mode = 'skipping';
     this.reply.isMuted = true;
@@ -259,7 +248,6 @@ export class Client implements ConnectionHandler {
     (this.secretArguments ??= []).push(position);
   }
 
-  /** The arguments as strings, with secrets replaced. */
   withoutSecrets(request: Request): string[] {
     const texts = request.texts();
     for (const position of this.secretArguments ?? [])
@@ -476,7 +464,6 @@ export class Client implements ConnectionHandler {
     for (const write of messages) write();
   }
 
-  /** Schedules the output for writing at the end of this turn. */
   scheduleFlush(): void {
     if (this.flushScheduled || this.connection === null) return;
     this.flushScheduled = true;
@@ -540,7 +527,7 @@ export class Client implements ConnectionHandler {
   }
 
   private countOutput(bytes: number): void {
-    // TLS encrypts all of it before the write returns.
+    // TLS encrypts all these bytes before the write returns.
     this.server.stalls.recordBulkBytes(bytes);
     this.totalBytesOut += bytes;
     this.statistics.totalNetOutputBytes += bytes;
@@ -551,7 +538,7 @@ export class Client implements ConnectionHandler {
     if (this.closeAfterReply && this.reply.pendingBytes + this.heldBytes === 0) this.connection?.end();
   }
 
-  /** Closes the connection immediately. Unwritten output is lost. */
+  /** Unwritten output is lost. */
   close(): void {
     if (this.closed) return;
     this.leaveServer();

@@ -42,7 +42,7 @@ export class Clients {
   private readonly byId = new Map<number, Client>();
   /** Measured memory of all clients except replicas. */
   memoryBytes = 0;
-  /** True if a limit depends on the clients' memory. Each change of it is measured then. */
+  /** Whether a limit depends on the clients' memory, so that every change of that memory must be measured. */
   measuresMemory = false;
   /** Names the clients that CLIENT KILL TYPE leaves connected. */
   isSpared: ((sender: Client, target: Client) => boolean) | null = null;
@@ -54,7 +54,6 @@ export class Clients {
   readonly largeRequests: LargeRequests;
   readonly internalTraffic: InternalTraffic;
   readonly totals: ClientTotals;
-  /** The id of the newest client. */
   lastId = 0;
   /** Why the server has ended connections on purpose, by their ids, oldest first. */
   private readonly dismissals = new Map<number, string>();
@@ -91,7 +90,6 @@ export class Clients {
     return this.byId.get(id);
   }
 
-  /** Bytes of unread output of all clients of a kind. */
   outputBytes(kind: ClientKind): number {
     let bytes = 0;
     for (const client of this.byId.values()) if (client.kind === kind) bytes += client.pendingOutputBytes;
@@ -108,7 +106,6 @@ export class Clients {
     return false;
   };
 
-  /** Creates a client for an accepted connection, or refuses it. */
   accept(connection: Connection): void {
     const { server } = this;
     // A virtual connection takes no descriptor of its own.
@@ -195,7 +192,6 @@ export class Clients {
     return this.dismissals.get(id);
   }
 
-  /** Replies with a protocol error and closes the connection. */
   protocolError(client: Client, text: string): void {
     const { log } = this.server;
     // Redis's log level suits malformed requests. This error is one of configuration, which an operator will look for.
@@ -238,7 +234,6 @@ export class Clients {
     }
   }
 
-  /** Whether this client has a hard output limit. */
   isOutputLimited(client: Client): boolean {
     return this.outputLimitOf(client).hardBytes > 0;
   }
@@ -252,7 +247,6 @@ export class Clients {
     for (const client of this.byId.values()) this.remeasure(client);
   }
 
-  /** Updates the measured memory of a client. */
   remeasure(client: Client): void {
     if (client.closed) return;
     const isCounted = client.kind === 'normal' || client.kind === 'pubsub';
@@ -368,7 +362,6 @@ export class Clients {
     return fields.map(([name, value]) => `${name}=${value}`).join(' ');
   }
 
-  /** The letters of `flags` in CLIENT LIST. */
   flagsOf(client: Client): string {
     let flags = '';
     if (client.isMonitor) flags += 'O';
@@ -417,8 +410,7 @@ export class Clients {
     const limits = values['client-output-buffer-limit'];
     const limit =
       limits[client.kind === 'replica' ? 'replica' : client.kind === 'pubsub' ? 'pubsub' : 'normal'];
-    // A replica may always have as much pending output as the backlog holds, because it could resume there after a
-    // disconnect.
+    // A replica may have as much pending output as the backlog holds, because it could resume from there after a disconnect.
     const minBytes = client.kind === 'replica' ? values['repl-backlog-size'] : 0;
     if (limit.hardBytes > 0 && bytes >= Math.max(limit.hardBytes, minBytes)) return true;
     if (limit.softBytes === 0 || bytes < limit.softBytes) {
@@ -431,7 +423,7 @@ export class Clients {
   }
 }
 
-/** Whether the peer is on this machine: it connected through the loopback interface or a Unix socket. */
+/** A local peer has connected through the loopback interface or a Unix socket. */
 export function isLocal({ isLocalSocket, remoteAddress }: Connection): boolean {
   if (isLocalSocket) return true;
   return (

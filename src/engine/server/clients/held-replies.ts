@@ -31,10 +31,7 @@ export interface ReplicaConfirmation {
   isConfirmedRead(client: Client, command: Command, request: Request): boolean;
 }
 
-/**
- * The offset of a reply that waits only for the AOF. It may be the reply to a replica's handshake, without which no confirmation would ever
- * come.
- */
+/** The offset of a reply that waits only for the AOF, such as that to a replica's handshake, on which confirmations depend. */
 const AOF_ONLY = -1;
 
 interface Held {
@@ -62,7 +59,6 @@ export class HeldReplies {
   /** The last held replies of the clients whose replies all date from before durable mode. */
   private readonly earlier = new Map<Client, Held>();
 
-  /** Whether replies wait for the AOF. */
   get awaitsAof(): boolean {
     return this.reached < this.required;
   }
@@ -112,7 +108,6 @@ export class HeldReplies {
     this.release();
   }
 
-  /** Whether new output of a client must wait. */
   mustHold(client: Client): boolean {
     const { replicas } = this;
     const { pendingBytes } = client.reply;
@@ -127,7 +122,6 @@ export class HeldReplies {
     return this.awaitsAof || replicas.reachedOffset < replicas.requiredOffset;
   }
 
-  /** Holds the content of a client's output buffer. */
   hold(client: Client): void {
     const bytes = client.reply.pendingBytes;
     if (bytes === 0) return;

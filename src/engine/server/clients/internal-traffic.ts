@@ -36,7 +36,6 @@ export class InternalTraffic {
       for (const each of [command, ...(command.subcommands?.values() ?? [])]) each.mayBeHidden = true;
   }
 
-  /** Whether a member of `vedette serve` manages this server. */
   get isManaged(): boolean {
     return this.hiddenStatistics !== null;
   }

@@ -4,7 +4,6 @@ import type { Payload } from '../../../base/resp/pubsub-payload.js';
 import type { Client } from './client.js';
 import { HELLO_CHANNEL } from '../hello-channel.js';
 
-/** A pub/sub message. */
 export interface Message {
   readonly word: 'message' | 'pmessage' | 'smessage';
   readonly pattern: string | null;
@@ -41,10 +40,7 @@ export function writeMessage(
   client.scheduleFlush();
 }
 
-/**
- * Notifies a client of the cached keys that are invalid; null: all of them. RESP2 has no push type, so there it has the form of a pub/sub
- * message.
- */
+/** Null `keys` invalidate all keys. RESP2 has no push type, so there the invalidation has the form of a pub/sub message. */
 export function writeInvalidation(client: Client, keys: readonly string[] | null): void {
   const { reply } = client;
   const { isMuted } = reply;
@@ -68,7 +64,6 @@ export function writeInvalidation(client: Client, keys: readonly string[] | null
   client.scheduleFlush();
 }
 
-/** Notifies a client that the client to which its invalidations were redirected is gone. */
 export function writeRedirectionBroken(client: Client, targetId: number): void {
   const { reply } = client;
   const { isMuted } = reply;

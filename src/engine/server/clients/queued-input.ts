@@ -62,7 +62,6 @@ export class QueuedInput implements Arrival {
     if (hasNewWrites && !this.isBarrier) runQueue.barriers.addRecent(this.client);
   }
 
-  /** Called when the client has left the queue. */
   onDequeued(): void {
     this.client.server.runQueue.barriers.removeRecent(this.client);
     this.setBarrier(false);

@@ -6,13 +6,10 @@
 import type { Server } from '../server.js';
 import type { Client } from './client.js';
 
-/** This many queued clients at a time immediately get this fraction of `clientReadAheadBytes`. */
+/** At most this many queued clients at a time immediately get this fraction of `clientReadAheadBytes`. */
 const MAX_EAGER_CLIENTS = 64;
 const EAGER_SHARE = 1 / 4;
-/**
- * A paused client that has had no slice for this long may have timed out. A limited number of such clients get another
- * `clientReadAheadBytes`.
- */
+/** A paused client without a slice for this long may have timed out. A limited number get another `clientReadAheadBytes`. */
 const STARVED_MS = 100;
 const MAX_EXTENDED_CLIENTS = 16;
 

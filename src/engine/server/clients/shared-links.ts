@@ -15,8 +15,8 @@ import type { Client } from './client.js';
 import { addressOf } from './clients.js';
 
 /**
- * A link names the addresses that the logs show, so not every user may have one. The right to this command stands for that: it is
- * administrative, and the login of a proxy has it.
+ * A link supplies the addresses that the logs show, so only a user who may run this administrative command may have one. A proxy's login
+ * may run it.
  */
 const REQUIRED_COMMAND = encodeCommand(['CLIENT', 'UNBLOCK', '0']);
 /** The timeout for the response to a probe is counted in steps, so that a stall of this server does not use it up. */

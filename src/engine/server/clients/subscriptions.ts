@@ -25,7 +25,7 @@ export class SubscribedNames extends BytesSet {
   }
 }
 
-/** Subscriptions of one client. Created by its first SUBSCRIBE. */
+/** Created by a client's first SUBSCRIBE. */
 export class Subscriptions {
   readonly channels = new SubscribedNames();
   readonly patterns = new SubscribedNames();

@@ -3,7 +3,7 @@ import { SizeLimitError } from '../../../data/keyspace/store/size-limit.js';
 import { isAllocationFailure, isError } from '../../../base/platform/is-error.js';
 import { ReplyTooLarge } from '../../../base/resp/output-buffer.js';
 
-/** The handler of a command in a script has thrown. This is no error of Lua, so the script cannot catch it and go on. */
+/** The handler of a command in a script has thrown. This is not a Lua error, so the script cannot catch it. */
 export class CommandFailure extends Error {
   constructor(commandName: string, options: { cause: unknown }) {
     super(`'${commandName}' failed in a script: ${describeException(options.cause)}`, options);

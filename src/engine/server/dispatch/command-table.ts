@@ -50,7 +50,6 @@ export class CommandTable {
     return this.buckets[bucketOfName(lower)].find((named) => named.name === lower)?.command;
   }
 
-  /** Finds the top-level command of a request. */
   findRequested(request: Request): Command | undefined {
     const bucket = this.buckets[bucketOf(request.buffer, request.startOf(0), request.lengthOf(0))];
     for (let i = 0; i < bucket.length; i++) if (request.isWord(0, bucket[i].name)) return bucket[i].command;

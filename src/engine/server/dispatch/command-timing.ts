@@ -30,12 +30,10 @@ export class CommandTiming {
 
   constructor(private readonly server: Server) {}
 
-  /** Sets the start time of the next command. Called at the start of a turn. */
   beginTurn(nowMs: number): void {
     this.lastTimeMs = nowMs;
   }
 
-  /** Called before each command. */
   begin(command: Command): void {
     if (command !== this.runCommand) this.endRun();
   }

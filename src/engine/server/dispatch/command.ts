@@ -40,7 +40,6 @@ export const COMMAND_FLAGS = [
 
 export type CommandFlag = (typeof COMMAND_FLAGS)[number];
 
-/** ACL categories in the order of ACL CAT. */
 export const ACL_CATEGORIES = [
   'keyspace',
   'read',
@@ -91,7 +90,6 @@ export interface KeySpec {
     | 'unknown';
 }
 
-/** One key at argument `index`. */
 export function keyAt(index: number, ...flags: KeySpecFlag[]): KeySpec {
   return { flags, begin: { index }, find: { lastKey: 0, step: 1, limit: 0 } };
 }
@@ -128,7 +126,6 @@ export type CommandHandler = (client: Client, request: Request) => void;
 /** Called before each execution of the command, until it returns null. */
 export type LongArgumentFinder = (client: Client, request: Request) => LongArgument | null;
 
-/** The declaration of a command. */
 export interface CommandSpec {
   /** Lower case. For a subcommand it is the subcommand's name alone. */
   readonly name: string;
@@ -223,10 +220,7 @@ export class Command {
   readonly deniedInScripts: boolean;
   readonly isPubSub: boolean;
   readonly deniedWhileAsyncLoading: boolean;
-  /**
-   * The command reads keys that are not among its arguments. Expiries that it causes are not part of its
-   * transaction.
-   */
+  /** Whether the command reads keys that are not among its arguments. Expiries that it causes are not part of its transaction. */
   readonly touchesArbitraryKeys: boolean;
   /** Whether the command reads and changes only the keys that {@link keys} finds. */
   readonly usesOnlyNamedKeys: boolean;
@@ -347,16 +341,12 @@ export class Command {
     this.latency = null;
   }
 
-  /** Adds `count` calls of this duration. */
   recordLatency(milliseconds: number, count: number): void {
     (this.latency ??= new LatencyHistogram()).record(milliseconds, count);
   }
 }
 
-/**
- * The ACL categories that follow from the flags (by Redis's rules) and from the data type's group, and those that
- * the declaration adds.
- */
+/** Derives the categories from the flags (by Redis's rules) and from the group, and adds those of the declaration. */
 function categoriesOf(spec: CommandSpec, parent: Command | null): Set<AclCategory> {
   const categories = new Set<AclCategory>(spec.categories ?? []);
   const has = (flag: CommandFlag): boolean => spec.flags.includes(flag);

@@ -19,7 +19,6 @@ import { settleInterruptedWrite } from './interrupted-write.js';
 import type { Pipeline } from './pipeline.js';
 import { UNKNOWN_ARGUMENTS_LENGTH, unknownCommandText } from './unknown-command.js';
 
-/** Commands that a subscribed RESP2 client may send. */
 const ALLOWED_IN_PUBSUB = new Set([
   'ping',
   'subscribe',
@@ -197,10 +196,7 @@ export class Dispatcher {
     if (server.blocking.hasReadyKeys) server.blocking.serveReadyKeys();
   }
 
-  /**
-   * Executes the command of a blocked client again because one of its keys became ready. If the command blocks
-   * again, the client keeps its place in the queue.
-   */
+  /** Called when a key of a blocked client is ready. If the command blocks again, the client keeps its place in the queue. */
   executeAgain(client: Client, state: BlockedState): void {
     const { command, request } = state;
     if (command === null) return;
@@ -368,10 +364,7 @@ export class Dispatcher {
     this.server.clients.dismiss(client, 'its command has failed');
   }
 
-  /**
-   * Runs a handler for CLIENT NO-TOUCH or an LRM policy (reads do not change access times), or for CLIENT TRACKING
-   * (read keys are recorded).
-   */
+  /** Runs a handler under CLIENT NO-TOUCH or an LRM policy, where reads keep access times, or under CLIENT TRACKING. */
   private runTracked(client: Client, command: Command, request: Request): void {
     const { keyspace, tracking } = this.server;
     const isTracking = client.tracking !== null;
@@ -389,7 +382,6 @@ export class Dispatcher {
     }
   }
 
-  /** Adds a finished command to the statistics. */
   private count(client: Client, command: Command, errorsBefore: number): void {
     const { statistics } = this.server;
     command.calls++;
@@ -520,10 +512,7 @@ export class Dispatcher {
     return true;
   }
 
-  /**
-   * Writes an error for a command that is not executed. It always returns false, so that callers can return its
-   * result.
-   */
+  /** Writes the error for a command that is not executed. Always returns false, so that callers can return its result. */
   private reject(client: Client, command: Command | null, text: string, isHidden = client.isHidden): false {
     if (command !== null) {
       if (!isHidden) command.rejectedCalls++;

@@ -34,10 +34,7 @@ export interface Gate {
   refusal(client: Client, command: Command, request: Request, writes: boolean): string | null;
 }
 
-/**
- * Whether a server that cannot write to its disk refuses the command. The outcome of a session needs no disk, and its proxy would have to
- * guess it.
- */
+/** Whether a disk error refuses the command. The outcome of a session is exempt, because its proxy would have to guess it. */
 export function needsDisk({ name, fullName }: Command, writes: boolean): boolean {
   return name === 'ping' || (writes && fullName !== 'session|resume');
 }
@@ -69,18 +66,15 @@ export class Gates {
     return null;
   }
 
-  /** Whether a gate of this rank is registered. */
   has(rank: GateRank): boolean {
     for (const gate of this.gates) if (gate.rank === rank) return true;
     return false;
   }
 
-  /** Whether a gate of this rank would refuse the command. */
   refuses(rank: GateRank, client: Client, command: Command, request: Request, writes: boolean): boolean {
     return this.refusalOfRank(rank, client, command, request, writes) !== null;
   }
 
-  /** Like {@link refusal}, for the gates of one rank. */
   refusalOfRank(
     rank: GateRank,
     client: Client,

@@ -46,10 +46,7 @@ export class LongArguments {
     return this.readings.length > 0 && this.readings.some((reading) => reading.client === client);
   }
 
-  /**
-   * Whether the command has to wait for an argument. If so, the command is postponed and the client reads no
-   * further input.
-   */
+  /** If the command has to wait for an argument, it is postponed and the client reads no further input. */
   postpones(client: Client, command: Command, request: Request): boolean {
     const isStream = client.kind === 'master';
     if (client.isTrusted && !isStream) return false;

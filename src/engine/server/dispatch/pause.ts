@@ -7,7 +7,7 @@ import { HELLO_CHANNEL } from '../hello-channel.js';
 import type { Server } from '../server.js';
 import type { Command } from './command.js';
 
-/** The reason for a pause. Pauses for different purposes are independent, and the strictest one applies. */
+/** Pauses for different purposes are independent, and the strictest one applies. */
 export type PausePurpose =
   'client' | 'failover' | 'slot migration' | 'shutdown' | 'opening the log' | 'writing the first base';
 
@@ -46,7 +46,6 @@ export class Pause {
     return this.purposes.some((purpose) => purpose !== 'failover' && purpose !== 'shutdown');
   }
 
-  /** The reasons that INFO shows. */
   get purposes(): readonly PausePurpose[] {
     return [...this.active.keys()];
   }

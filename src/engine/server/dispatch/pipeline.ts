@@ -70,7 +70,6 @@ export class Pipeline {
     return -1;
   }
 
-  /** Ends the use of this pipeline and its requests. */
   release(): void {
     for (let i = 0; i < this.usedCount; i++) {
       this.requests[i].clear();

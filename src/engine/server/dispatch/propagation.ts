@@ -12,10 +12,8 @@ import { CommandWriter, encodeCommands } from '../../../base/resp/command-writer
 import { Request } from '../../../base/resp/request.js';
 import { UNSHARED_BUFFERS, type HeldRange, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
 
-/** The two destinations of propagated commands. */
 export type Destination = 'log' | 'replicas';
 
-/** The destinations that receive a command. */
 export type Audience = 'all' | Destination | 'nobody';
 
 /** Used instead of a database number: the command needs no SELECT, like MULTI and EXEC. */
@@ -55,7 +53,6 @@ export class Propagation {
   isShared = false;
   private sinks: PropagationSink[] = [];
   private readonly writer: CommandWriter;
-  /** The commands of the unit. */
   private count = 0;
   private starts: number[] = [];
   private databaseIndexes: number[] = [];
@@ -87,7 +84,6 @@ export class Propagation {
     return this.sinks.length;
   }
 
-  /** The number of commands in the unit. */
   get length(): number {
     return this.count;
   }
@@ -134,10 +130,7 @@ export class Propagation {
     this.audience = audience;
   }
 
-  /**
-   * Ends the execution unit and sends the collected commands. `separate` sends them without MULTI and EXEC (active
-   * expiry).
-   */
+  /** Ends the execution unit and sends its commands. `separate` sends them without MULTI and EXEC, as for active expiry. */
   endUnit(separate = false): void {
     if (this.count === 0) return;
     const isMarked = this.owner !== null && this.owner.completeUnit();
@@ -172,7 +165,6 @@ export class Propagation {
       this.truncate(count - 1);
   }
 
-  /** Forgets the collected commands. */
   discardUnit(): void {
     if (this.count > MAX_KEPT_COMMANDS) {
       this.starts = [];

@@ -21,7 +21,7 @@ const LINK_COMMANDS: ReadonlySet<string> = new Set(['ping', 'replconf']);
 const SCRIPT_COMMANDS: ReadonlySet<string> = new Set(['eval', 'evalsha', 'fcall']);
 
 export interface ReplayError {
-  /** `<unknown>` if this server has no such command. The text names it then. */
+  /** `<unknown>` if this server has no such command. In that case the error text has the name. */
   readonly commandName: string;
   readonly text: string;
 }

@@ -44,7 +44,6 @@ export class RunQueue {
   turns = 0;
   /** While true, commands are queued instead of running as they arrive. */
   isActive = false;
-  /** Changed by {@link setThrottled}. */
   isThrottled = false;
   readonly meter = new OverloadMeter();
   readonly barriers = new WriteBarriers();

@@ -6,7 +6,6 @@ import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';
 
-/** The slot of a running script. */
 export interface ScriptSlots {
   /** True if the script is an EVAL without declared flags, or if its flags allow keys of several slots. */
   readonly allowsCrossSlotKeys: boolean;
@@ -28,9 +27,6 @@ export interface SlotRules {
   postponementFor(client: Client): string;
   /** Called when keys have migrated to another node, before the clients that wait for their deletion are served. */
   onKeysMoved(): void;
-  /**
-   * The error for a command of a script that may not use its keys here, beginning with the error code; null if it
-   * may.
-   */
+  /** The error, with its code, for a command of a script that may not use its keys on this node; otherwise null. */
   scriptRefusal(caller: Client, command: Command, request: Request, script: ScriptSlots): string | null;
 }

@@ -156,7 +156,6 @@ export class StallWatch {
     this.watchdog.setDigests(this.digest, this.family);
   }
 
-  /** Called when a script with this SHA-1 begins. */
   recordScript(sha: string): void {
     if (this.client === null || !this.runsEval) return;
     const digest = this.name === 'exec' ? this.digest : withScript(this.digest, sha);

@@ -62,7 +62,6 @@ export class Transaction {
     return request;
   }
 
-  /** Mixes the queued commands into a digest. */
   digest(seed: number): number {
     return mixBytes(seed, this.writer.buffer, 0, this.writer.length, this.writer.length + this.omittedBytes);
   }

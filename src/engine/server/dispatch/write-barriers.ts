@@ -35,7 +35,6 @@ export class WriteBarriers {
   /** The writers of this round, in the order of reading. Their close may still be behind unread input. */
   private readonly recent = new Set<Client>();
 
-  /** Records the arrival of input that has just been read. */
   stamp(arrival: Arrival): void {
     arrival.round = this.round;
     arrival.order = ++this.lastOrder;
@@ -84,7 +83,7 @@ export class WriteBarriers {
     this.recent.clear();
   }
 
-  /** The client that must run now if it is the turn of this one: itself, or the oldest writer that it must not overtake. */
+  /** The client that must run in this client's turn: the client itself, or the oldest writer that it must not overtake. */
   firstBefore(client: Client): Client {
     const { round, order } = arrivalOf(client);
     if (this.closed.length > 0 && arrivalOf(this.closed[0]).round <= round) return this.closed[0];

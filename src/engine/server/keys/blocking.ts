@@ -71,12 +71,10 @@ export class Blocking {
     return this.ready.length > 0;
   }
 
-  /** The number of keys for which clients wait. */
   get waitedKeyCount(): number {
     return this.queues.keyCount;
   }
 
-  /** The number of keys with clients that also wait for the deletion of the key. */
   get waitedForDeletionCount(): number {
     return this.queues.deletionKeyCount;
   }
@@ -161,8 +159,7 @@ export class Blocking {
     if (client.closed) return;
     client.commandEnded();
     client.scheduleFlush();
-    // Commands that the client sent meanwhile are executed at the end of the turn, not inside the command that woke
-    // the client.
+    // Commands that the client sent meanwhile run at the end of the turn, not inside the command that woke the client.
     this.server.resumeLater(client);
   }
 

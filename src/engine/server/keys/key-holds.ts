@@ -17,7 +17,6 @@ import type { Server } from '../server.js';
 const CHANGES_EVERYTHING = new Set(['flushall', 'flushdb', 'swapdb', 'flushslot', 'trimslots']);
 const SCRIPTS = new Set(['eval', 'evalsha', 'fcall']);
 
-/** One key that is held. */
 export class KeyHold {
   /** Whether the key was changed or has expired since the hold began. */
   isChanged = false;
@@ -32,15 +31,9 @@ export class KeyHold {
 }
 
 export class KeyHolds {
-  /**
-   * Holds by the name of the key, without the database, because commands like COPY and MOVE write to other
-   * databases than their client's.
-   */
+  /** Holds by key name, without the database, because COPY and MOVE write to other databases than their client's. */
   private readonly held = new BytesMap<KeyHold>();
-  /**
-   * Clients whose commands wait until all holds have ended. New holds are deferred until these commands have been
-   * executed.
-   */
+  /** Clients whose commands wait until all holds have ended. New holds are deferred until these commands have run. */
   private readonly waitingForAll: Client[] = [];
   private isResumingWaiters = false;
   private readonly deferredHolds: (() => void)[] = [];
@@ -50,7 +43,6 @@ export class KeyHolds {
 
   constructor(private readonly server: Server) {}
 
-  /** Fast path: there are no holds. */
   get isIdle(): boolean {
     return this.held.size === 0;
   }
@@ -85,10 +77,7 @@ export class KeyHolds {
     return hold;
   }
 
-  /**
-   * Ends a hold. The waiting clients continue at the end of the turn, never inside the execution unit that ends the
-   * hold.
-   */
+  /** The waiting clients continue at the end of the turn, never inside the execution unit that ends the hold. */
   release(hold: KeyHold): void {
     if (this.held.get(hold.key) !== hold) return;
     this.held.delete(hold.key);
@@ -99,7 +88,7 @@ export class KeyHolds {
     if (this.isIdle && this.waitingForAll.length > 0) this.resumeWaitersForAll();
   }
 
-  /** Whether the command has to wait. If so, the command is postponed and the client reads no further input. */
+  /** If the command has to wait, it is postponed and the client reads no further input. */
   postpones(client: Client, command: Command, request: Request): boolean {
     if (client.isTrusted || client.kind === 'replica') return false;
     if (command.name === 'exec') {
@@ -121,7 +110,6 @@ export class KeyHolds {
     return true;
   }
 
-  /** Records a change of a key. */
   recordChange(database: Database, key: string): void {
     const hold = this.held.get(key);
     if (hold !== undefined && hold.database === database) hold.isChanged = true;

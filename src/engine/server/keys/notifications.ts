@@ -36,7 +36,6 @@ export class Notifications {
     }
   }
 
-  /** Publishes an event of an enabled class on the enabled channels. */
   publish(entry: Entry, event: KeyEvent): void {
     const { pubsub } = this;
     if (!pubsub.hasListeners && pubsub.retained?.isOn !== true) return;

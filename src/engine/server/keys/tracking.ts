@@ -19,7 +19,6 @@ import { GateRank, type Gate, type Gates } from '../dispatch/gates.js';
  */
 export type TrackingMode = 'default' | 'broadcast' | 'opt-in' | 'opt-out';
 
-/** The options of CLIENT TRACKING. */
 export interface TrackingOptions {
   readonly mode: TrackingMode;
   /** The client gets no invalidation for its own changes. */
@@ -46,7 +45,6 @@ interface Prefix {
   readonly changed: BytesMap<Client | null>;
 }
 
-/** The parts of the server that tracking uses. */
 export interface TrackingContext {
   readonly gates: Gates;
   readonly observed: ObservedKeys;
@@ -127,7 +125,6 @@ export class Tracking implements Gate {
     if (--this.clientCount === 0) this.server.gates.remove(this);
   }
 
-  /** A tracking client begins to execute a command. */
   begin(client: Client): void {
     this.running = client;
   }
@@ -171,12 +168,10 @@ export class Tracking implements Gate {
     }
   }
 
-  /** Called when the running command changed a key. */
   keyTouched(key: string): void {
     if (this.clientCount > 0 || this.readers.size > 0) this.invalidate(key, this.running);
   }
 
-  /** Called when a key expired. */
   keyExpired(key: string): void {
     if (this.clientCount > 0) this.invalidate(key, null);
   }
@@ -233,10 +228,7 @@ export class Tracking implements Gate {
     }
   }
 
-  /**
-   * Called before each command. It keeps the table within its limit. Removed keys are invalidated as if they had
-   * changed.
-   */
+  /** Called before each command to keep the table within its limit. Removed keys are invalidated as if they had changed. */
   refusal(): null {
     this.forgetSurplus();
     return null;

@@ -8,10 +8,7 @@ import type { Client } from '../clients/client.js';
 /** The memory of a watched key without its name. */
 const WATCHED_KEY_BYTES = 64;
 
-/**
- * A key watched by one client. An expired key that is still stored counts as absent, so deleting or overwriting it
- * with nothing does not break WATCH.
- */
+/** An expired key that is still stored counts as absent, so deleting it does not break WATCH. */
 export class WatchedKey {
   readonly database: Database;
   readonly key: string;
@@ -74,7 +71,6 @@ export class Watching {
     else first.previous = watched;
   }
 
-  /** Whether a watched key of the client has changed. */
   isDirty(client: Client): boolean {
     for (let { watched } = client; watched !== null; watched = watched.earlier)
       if (watched.hasChanged) return true;

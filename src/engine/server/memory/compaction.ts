@@ -44,7 +44,7 @@ export class Compaction {
   private unmoved: KeyTable[] | null = null;
   private checksWithHoles = 0;
   private evictedKeys = 0;
-  /** A draining without success is not repeated before the next check. */
+  /** An unsuccessful drain is not repeated before the next check. */
   private mayDrain = true;
   private isPurging = false;
   private hasRetired = false;
@@ -77,7 +77,6 @@ export class Compaction {
     this.schedule();
   }
 
-  /** The periodic work. */
   check(): void {
     const { regions } = this;
     const { evictedKeys } = this.server.statistics;

@@ -37,7 +37,6 @@ export class Eviction {
 
   constructor(private readonly server: Server) {}
 
-  /** Evicts keys until `isEnough` returns true. */
   makeRoom(isEnough: () => boolean): EvictionResult {
     const { server } = this;
     const { values } = server.config;

@@ -65,7 +65,6 @@ export class MemoryUsage implements Gate {
     });
   }
 
-  /** The used memory by the server's own count. */
   read(): number {
     const { keyspace, clients, persistenceStatus } = this.server;
     const replication = this.server.replicationMemory();
@@ -147,7 +146,7 @@ export class MemoryUsage implements Gate {
     if (!command.deniedWhenOutOfMemory) return null;
     const { propagation, replicationMemory } = this.server;
     const hasReplicas = replicationMemory().backlogBytes > 0;
-    // The value, the unit, and one for each sink. A replica also keeps the bytes that it has not applied, and the queue of their transaction.
+    // Copies: the value, the unit, and one for each sink. A replica also keeps the unapplied bytes and their transaction's queue.
     const copies = 1 + (propagation.isActive ? 1 + propagation.sinkCount : 0) + (hasReplicas ? 2 : 0);
     return this.process.hasRoom(copies * (request.end - request.start)) ? null : DOES_NOT_FIT;
   }

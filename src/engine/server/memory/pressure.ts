@@ -28,7 +28,7 @@ export interface ReleasableMemory {
 }
 
 export class MemoryPressure {
-  /** The memory that can be released. Other components add theirs. */
+  /** Other components add their own entries. */
   readonly releasable: ReleasableMemory[] = [];
   private readonly readers: StalledReaders;
   private fullSinceMs = Infinity;
@@ -41,10 +41,7 @@ export class MemoryPressure {
     this.readers = new StalledReaders(server);
   }
 
-  /**
-   * Whether writes are refused although a new process would have room for the same data, for example because the allocator keeps freed
-   * memory.
-   */
+  /** Whether writes are refused although a new process could hold the same data, as when the allocator keeps freed memory. */
   get isExhausted(): boolean {
     const { server } = this;
     return (
@@ -52,7 +49,6 @@ export class MemoryPressure {
     );
   }
 
-  /** The periodic check. */
   check(): void {
     const { process, server } = this;
     if (this.evictsClients) this.readers.observe();

@@ -36,7 +36,6 @@ export class ProcessMemory {
   /** While true, no command that needs memory may run. */
   isFull = false;
   limitBytes = Infinity;
-  /** The resident set size at the last reading. */
   residentBytes = 0;
   /** The running script, which is notified of the bytes that its commands are about to allocate. */
   requester: { recordRequest(bytes: number): void } | null = null;
@@ -79,7 +78,7 @@ export class ProcessMemory {
     return Math.max(this.freeBytes, 0) + this.limitBytes * (FINAL_RESIDENT_SHARE - RESIDENT_SHARE);
   }
 
-  /** The periodic check. @param countedBytes the server's own count of its memory */
+  /** @param countedBytes the server's own count of its memory */
   check(countedBytes: number): void {
     this.checksSinceCollection++;
     if (this.isNearLimit || ++this.checksSinceReading >= CHECKS_PER_SECOND) this.read(countedBytes);
@@ -121,7 +120,7 @@ export class ProcessMemory {
     this.read(this.countedBytes);
   }
 
-  /** Whether a new process whose own count is this would accept writes. */
+  /** Whether a new process with this counted memory would accept writes. */
   wouldFit(countedBytes: number): boolean {
     return countedBytes <= this.fittingBytes;
   }

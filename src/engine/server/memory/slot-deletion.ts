@@ -36,7 +36,6 @@ export class SlotDeletion {
     return this.pending.size > 0;
   }
 
-  /** Whether a slot still has keys to delete. */
   isPending(slot: number): boolean {
     return this.pending.has(slot);
   }

@@ -20,7 +20,6 @@ export class StalledReaders {
 
   constructor(private readonly server: Server) {}
 
-  /** Periodic work. */
   observe(): void {
     const { clients, steadyNowMs } = this.server;
     const stepMs = Math.min(steadyNowMs - this.observedAtMs, MAX_STEP_MS);

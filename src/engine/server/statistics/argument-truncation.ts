@@ -1,10 +1,7 @@
 /** Arguments in the output of SLOWLOG and MONITOR. Long ones are cut, with the number of missing bytes. */
 import { quoteBytes } from '../../../base/resp/ascii.js';
 
-/**
- * Limit to the bytes of one command in MONITOR's output. Quoting can make them four times as long, and a line is
- * one string.
- */
+/** The limit for one command in MONITOR's output. Quoting can quadruple its length, and the line must fit in one string. */
 const MAX_MONITORED_BYTES = 16 * 1024 * 1024;
 /** Two quotes and a space. */
 const BYTES_AROUND_ARGUMENT = 3;

@@ -21,7 +21,6 @@ export class LatencyHistogram {
     return this.total;
   }
 
-  /** Adds `count` values of this duration. */
   record(milliseconds: number, count = 1): void {
     const nanoseconds = milliseconds * 1e6;
     const bounded = nanoseconds >= MAX_NANOSECONDS ? MAX_NANOSECONDS : nanoseconds < 1 ? 1 : nanoseconds | 0;
@@ -41,10 +40,7 @@ export class LatencyHistogram {
     return 0;
   }
 
-  /**
-   * The number of values up to 1, 2, 4, ... microseconds, from the first such limit with any value to the first
-   * with all.
-   */
+  /** The cumulative counts up to 1, 2, 4, ... microseconds, from the first limit with any value to the first with all. */
   byPowersOfTwo(): { readonly microseconds: number; readonly count: number }[] {
     const rows: { microseconds: number; count: number }[] = [];
     let seen = 0;

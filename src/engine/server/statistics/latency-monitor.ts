@@ -8,7 +8,6 @@ export interface LatencySample {
 /** Redis's LATENCY_TS_LEN. */
 const SAMPLES_KEPT = 160;
 
-/** The samples of one kind of event. */
 export class LatencyEvent {
   /** The maximum since the last reset. Its sample may have been removed. */
   maxMs = 0;
@@ -23,7 +22,7 @@ export class LatencyEvent {
     return this.kept.at(-1);
   }
 
-  /** Adds a sample. Only the longest sample of a second is kept. */
+  /** Only the longest sample of each second is kept. */
   add(sample: LatencySample): void {
     this.maxMs = Math.max(this.maxMs, sample.latencyMs);
     const { latest } = this;
@@ -45,7 +44,6 @@ export class LatencyMonitor {
     return this.byName;
   }
 
-  /** Records the duration of an event if it reaches the threshold. */
   record(name: string, latencyMs: number, nowMs: number): void {
     if (this.thresholdMs === 0 || latencyMs < this.thresholdMs) return;
     const event = this.byName.get(name) ?? new LatencyEvent();
@@ -53,7 +51,7 @@ export class LatencyMonitor {
     event.add({ atSeconds: Math.floor(nowMs / 1000), latencyMs: Math.floor(latencyMs) });
   }
 
-  /** Removes the samples of one kind of event. False if there are none. */
+  /** Returns false if the event has no samples. */
   reset(name: string): boolean {
     return this.byName.delete(name);
   }

@@ -114,7 +114,6 @@ export class Statistics {
     return (this.shownConnections = Math.max(this.shownConnections, this.totalConnectionsReceived));
   }
 
-  /** Adds a turn that has ended. */
   endTurn(elapsedMs: number, commands: number): void {
     this.turns++;
     this.turnMilliseconds += elapsedMs;

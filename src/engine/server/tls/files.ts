@@ -15,7 +15,7 @@ export interface TlsFiles {
   readonly caFiles: readonly string[];
   /** The absolute form of `tls-ca-cert-dir`; empty: not configured. */
   readonly directory: string;
-  /** Why that directory cannot be listed; null: it can. */
+  /** Why `tls-ca-cert-dir` cannot be listed; null if it can. */
   readonly directoryProblem: string | null;
 }
 

@@ -16,7 +16,7 @@ export interface Renewal {
   readonly next: ServerTlsSettings;
   /** The files that `next` was made from. */
   readonly files: TlsFiles;
-  /** The certificates that an operator has explicitly requested. They are used whatever their dates and signatures are, as in Redis. */
+  /** Certificates that an operator has explicitly requested. As in Redis, their dates and signatures are not checked. */
   readonly requested: readonly CertificateUse[];
   readonly nowMs: number;
 }

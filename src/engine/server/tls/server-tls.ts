@@ -121,7 +121,6 @@ export class ServerTls {
     return this.problem;
   }
 
-  /** For a connection of a client. */
   readonly forClients = (): TlsServerSettings => this.settings.accepting;
 
   /** For a connection of a cluster node; null: it is plain. */
@@ -153,7 +152,6 @@ export class ServerTls {
     return values['tls-port'] !== 0 || values['tls-replication'] || values['tls-cluster'];
   }
 
-  /** Applies CONFIG SET. */
   private apply(changed: ReadonlySet<DirectiveName>, done: (problem: string | null) => void): void {
     const { platform, config, log } = this.dependencies;
     const { isRestoring } = this;
@@ -182,7 +180,7 @@ export class ServerTls {
   }
 
   /**
-   * Puts new settings into use, or returns why not.
+   * Returns the error if the new settings cannot be used.
    * @param requested the certificates that an operator has explicitly requested
    */
   private use(
@@ -212,7 +210,6 @@ export class ServerTls {
     return null;
   }
 
-  /** Reads the files again if they have changed. */
   private check(): void {
     this.warnBeforeExpiry();
     const { files } = this;

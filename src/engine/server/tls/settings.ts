@@ -40,11 +40,9 @@ export interface LeftOutFile {
 }
 
 export interface ServerTlsSettings {
-  /** For connections that this server accepts. */
   readonly accepting: TlsServerSettings;
   /** For connections of cluster nodes, which always need a certificate. */
   readonly acceptingNodes: TlsServerSettings;
-  /** For connections that this server opens to other servers. */
   readonly connecting: TlsClientSettings;
   readonly certificates: readonly UsedCertificate[];
   readonly leftOut: readonly LeftOutFile[];
@@ -179,7 +177,7 @@ class SettingsReader {
         values['tls-auth-clients']
       ],
       prefersOwnCiphers: values['tls-prefer-server-ciphers'],
-      // Node keeps no sessions itself: the clients hold them, encrypted. So their number needs no limit.
+      // Node stores no sessions, because the clients hold them in encrypted form. So their number needs no limit.
       sessionSeconds:
         values['tls-session-caching'] && values['tls-session-cache-size'] > 0
           ? values['tls-session-cache-timeout']
@@ -232,7 +230,6 @@ class SettingsReader {
     }
   }
 
-  /** @throws TlsError */
   private add(use: CertificateUse, file: string, bytes: Buffer): void {
     const [details, ...further] = this.checks.certificates(bytes);
     this.certificates.push({ use, file, details, further });

@@ -67,8 +67,8 @@ export abstract class BasePolicy implements Policy {
   }
 
   /**
-   * Follows the replica only if its priority is 0, because only a replica can catch up. Otherwise the master keeps its role, as that
-   * replica may still replace it.
+   * This master follows the replica only if the replica's priority is 0, because only a replica can catch up. Otherwise the master keeps
+   * its role, as that replica may still replace it.
    */
   followLongerReplica({ actions }: Step, { address, status }: PollResponse): void {
     const reason = `The replica ${formatAddress(address)} has later writes, and must not take over. Following it.`;

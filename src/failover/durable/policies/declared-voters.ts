@@ -145,7 +145,7 @@ function agreedMembership(
   listed: readonly GroupMember[],
   declaredServers: readonly DeclaredServer[],
 ): DesiredMembers | undefined {
-  // No other member can confirm a list of one.
+  // No other member can confirm a list of one name.
   const proposals = [list ?? [], declaredServers.map(({ wish }) => wish)]
     .flat()
     .filter(({ names }) => names.length > 1);

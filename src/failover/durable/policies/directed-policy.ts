@@ -56,7 +56,7 @@ export class PassedOverCampaign extends AutonomousCampaign {
 
   protected needsMaster(_step: Step, responses: PollOutcome): boolean {
     const { record, self, peers, wiped } = responses;
-    // Sentinels that have pointed all others at this server consider it the master, so they never promote it.
+    // If the sentinels have pointed all other servers at this one, they consider it the master and never promote it.
     const isMistakenForMaster =
       wiped.includes(record.master) &&
       peers.length > 0 &&

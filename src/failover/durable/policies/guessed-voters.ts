@@ -11,7 +11,7 @@ import { LONG_ABSENCE_MS, SHORT_ABSENCE_MS } from '../timeouts.js';
 
 /** The hints of `durable-peers` and `durable-witness`. */
 export interface PeerHints {
-  /** How many voters the master's settings have; Infinity without them. */
+  /** The number of voters in the master's settings; Infinity if the settings list none. */
   readonly listedCount: number;
   /** The voters that the master's settings do not list. */
   readonly unlisted: readonly MemberId[];

@@ -57,7 +57,6 @@ export class SelfElectingPolicy extends BasePolicy {
     return nowMs - (this.#goneSinceMs ?? -Infinity) < QUICK_POLL_MS;
   }
 
-  /** A poll of this replica has ended without an election win. */
   onPollLost({ nowMs, facts }: Step, why: ElectionRefusal): void {
     const { timer } = this.machine;
     if (facts.isLinkUp) this.#repeatAtMs = nowMs + SKEW_MS;

@@ -70,7 +70,7 @@ export class MessageBacklog {
     this.bytes.append(command, start, end);
   }
 
-  /** The spans after a master's id and position; a text with the reason if this backlog does not have all of them. */
+  /** Returns the reason as a string if this backlog does not have all spans after the position. */
   spansAfter(id: string, position: number): Span[] | string {
     const { masters } = this;
     const spans = masters.map((master, at) => ({ ...master, end: masters.at(at + 1)?.start ?? this.end }));

@@ -186,7 +186,7 @@ export class Follower {
     return 'ended';
   }
 
-  /** Whether a segment is from this follower's source; null if it has no checkpoint. */
+  /** Null if the segment has no checkpoint. */
   private async isFromSameSource(name: string): Promise<boolean | null> {
     const { masters, location } = this.context;
     const summary = summaryOf(name, name, await readSegment(location, null, name));

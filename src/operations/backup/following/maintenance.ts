@@ -21,7 +21,7 @@ import type { BackupLocation } from '../backup-location.js';
 import { expiredAccess, expiredOf, type Retention } from './retention.js';
 
 const MAX_CONCURRENT_REMOVALS = 8;
-/** Files without a manifest belong to a backup that is under way, or that was cut off. */
+/** Files without a manifest belong to a backup that is in progress, or that was interrupted. */
 const ABANDONED_AFTER_MS = 24 * 3_600_000;
 /** Segments younger than this are not indexed, because a second follower may still store some with names from that time. */
 const INDEX_DELAY_MS = 60_000;
@@ -39,7 +39,7 @@ export interface Deletions {
   readonly refusal: string | null;
 }
 
-/** A warning if a deletion has shown that the bucket keeps versions; otherwise null. */
+/** A warning if a deletion has shown that the bucket keeps versions. */
 export function versionsWarning(location: BackupLocation): string | null {
   if (location.keepsVersions?.() !== true) return null;
   return (
@@ -48,10 +48,7 @@ export function versionsWarning(location: BackupLocation): string | null {
   );
 }
 
-/**
- * Deletes the objects that a deployment has written into another one's location, so that no restore uses them.
- * @throws BackupError
- */
+/** Deletes the objects that a deployment has written into another one's location, so that no restore uses them. */
 export async function withdraw(
   location: BackupLocation,
   { manifests }: Catalog,
@@ -66,15 +63,11 @@ export async function withdraw(
     if (idIn(name)?.writer === writer) await location.remove(name);
 }
 
-/** @throws BackupError */
 export function removeUnfinished(location: BackupLocation, nowMs: number): Promise<void> {
   return location.removeAbandoned(SNAPSHOTS, nowMs - ABANDONED_AFTER_MS);
 }
 
-/**
- * @param retention `abandonedMs`: files without a manifest that began before this time are deleted
- * @throws BackupError
- */
+/** @param retention `abandonedMs`: files without a manifest that began before this time are deleted */
 export async function deleteExpired(
   location: BackupLocation,
   found: Catalog,
@@ -160,7 +153,6 @@ export async function deleteExpired(
   return { snapshots, segments, catalog, refusal };
 }
 
-/** @throws BackupError */
 export async function writeIndexes(
   location: BackupLocation,
   { archive, summaries, indexCount, problems }: Catalog,

@@ -38,16 +38,14 @@ const STREAM_PER_SNAPSHOT = 8;
 const MIN_STREAM_BYTES = 256 * 1024 * 1024;
 const MIN_SNAPSHOT_INTERVAL_MS = 10 * 60_000;
 const LAST_BYTES_WAIT_MS = 2000;
-/**
- * Only a new snapshot gets past a command that cannot be replayed. While such commands continue, the backoff before each snapshot doubles.
- */
+/** Only a new snapshot gets past a command that cannot be replayed. While such commands continue, the backoff doubles each time. */
 const INITIAL_BACKOFF_MS = 100;
 const MAX_BACKOFF_MS = 10 * 60_000;
 
 export class Recorder {
   /** The recorder's id. It begins with the start time, so the smaller of two ids belongs to the older recorder. */
   readonly writer: string;
-  /** The servers have another dataset than the one that has claimed the location, which ends the recording. */
+  /** The servers have a different dataset than the one that has claimed the location, which ends the recording. */
   hasOtherDataset = false;
   private manifests: readonly Manifest[];
   /** The summaries of all segments, including those still in the queue. */

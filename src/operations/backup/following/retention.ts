@@ -121,7 +121,7 @@ export function expiredAccess(
   });
 }
 
-/** The last backup with keys, and the last one with keys in each shard of the newest backup. An unknown number counts as some. */
+/** The last backup with keys, and the last one with keys in each shard of the newest backup. An unknown key count counts as nonzero. */
 function lastWithKeys(manifests: readonly Manifest[]): Manifest[] {
   const shards = manifests.at(-1)?.files.flatMap(({ slots }) => (slots === null ? [] : String(slots))) ?? [];
   return [null, ...shards].flatMap(

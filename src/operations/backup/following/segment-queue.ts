@@ -8,7 +8,7 @@ const RETRY_DELAY_MS = 1000;
 
 interface Waiting {
   readonly name: string;
-  /** The summary of a segment; null for other objects. */
+  /** Null for objects other than segments. */
   readonly summary: Summary | null;
   readonly sizeBytes: number;
   readonly encode: () => Promise<Buffer>;

@@ -12,7 +12,7 @@ import { slotsOf } from '../taking/source-identity.js';
 import type { AccessRecorder } from './access-recorder.js';
 import type { FollowerContext } from './context.js';
 
-/** A snapshot costs a stock server a fork, so attempts become rare while they fail. */
+/** A snapshot costs a stock server a fork, so failed attempts back off. */
 const FIRST_RETRY_MS = 1000;
 const MAX_RETRY_MS = 5 * 60_000;
 
@@ -40,7 +40,7 @@ export class ShardSnapshots {
     return this.jobs.size === 0;
   }
 
-  /** The offset of a snapshot of this history that is under way. */
+  /** The offset of a running snapshot of this history. */
   offsetIn(replid: string): number | null {
     return (
       [...this.jobs.values()].find(({ position }) => position?.replid === replid)?.position?.offset ?? null
@@ -73,7 +73,7 @@ export class ShardSnapshots {
       if (!(error instanceof BackupError)) throw error;
       job.position = null;
       if (!signal.aborted) notes.problem('snapshot', error.message);
-      // A storage failure is not the replica's fault, so it may be tried again.
+      // A storage failure is not the replica's fault, so the replica may be tried again.
       if (error.code !== 'SOURCE') this.tried.clear();
       const delayMs = this.retryDelaysMs.get(name) ?? FIRST_RETRY_MS;
       this.retryDelaysMs.set(name, Math.min(2 * delayMs, MAX_RETRY_MS));

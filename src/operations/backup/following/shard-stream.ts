@@ -52,7 +52,7 @@ export class ShardStream {
   /** A replica that has lagged or failed, and is skipped once. */
   private avoided = '';
 
-  /** @param firstOffset the offset to continue from; null for the present one */
+  /** @param firstOffset the offset to continue from; null for the current one */
   constructor(
     private readonly context: FollowerContext,
     private readonly isReplayable: (request: Request) => boolean,
@@ -99,7 +99,7 @@ export class ShardStream {
     const { source, awaited, isHidden } = link;
     if (source.isMaster && !isHidden && countsReplicas(master, awaited === null)) return true;
     if (awaited === null || nowMs - awaited.sinceMs < LAG_LIMIT_MS) return false;
-    // If this process is the slow one, only the present source still has the next bytes.
+    // If this process is the slow one, only the current source still has the next bytes.
     const isSilent = nowMs - link.heardAtMs >= LAG_LIMIT_MS;
     if (!isSilent && (source.isMaster || !this.canContinueAt(master))) return false;
     this.avoided = formatAddress(source.address);

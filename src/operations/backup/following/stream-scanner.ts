@@ -28,7 +28,7 @@ export class StreamScanner {
   private completeEnd = 0;
   /** The start of the next command. */
   private at = 0;
-  /** Finds the end of a command that arrives in several chunks, of which it has scanned so many bytes. */
+  /** Finds the end of a command that arrives in several chunks. */
   private ends = new CommandScanner();
   private scannedBytes = 0;
   private readonly request = new Request();
@@ -38,7 +38,7 @@ export class StreamScanner {
   private completeDatabase: number | null = null;
   private flushes: Pick<Mark, 'command' | 'database'>[] = [];
   private marks: Mark[] = [];
-  /** Whether the present transaction has set or deleted the key that marks an incomplete restore. */
+  /** Whether the current transaction has set or deleted the key that marks an incomplete restore. */
   private markerChange: 'set' | 'deleted' | null = null;
   private restores: RestoreMark[] = [];
   private arrivals: [number, number][] = [];
@@ -59,7 +59,10 @@ export class StreamScanner {
     return this.completeEnd;
   }
 
-  /** The chunk is copied. @throws InvalidStream */
+  /**
+   * The chunk is copied.
+   * @throws InvalidStream
+   */
   push(chunk: Buffer, nowMs: number): void {
     if (this.length + chunk.length > this.bytes.length) this.moveTo(0, 2 * this.length + chunk.length);
     this.length += chunk.copy(this.bytes, this.length);
@@ -85,7 +88,7 @@ export class StreamScanner {
     this.markerChange = null;
   }
 
-  /** Removes and returns the complete transactions; null if there are none. */
+  /** Removes and returns the complete transactions. */
   take(): Collected | null {
     const { replid, from, completeEnd, marks, restores, arrivals } = this;
     if (completeEnd === 0) return null;

@@ -20,7 +20,7 @@ export function silentSlots(masters: readonly ServerState[]): SlotRanges {
   return storedRanges(SlotSet.where((slot) => assigned.has(slot) && owners[slot] === NO_OWNER));
 }
 
-/** @param source the identity of the shards that answer */
+/** @param source the identity of the shards that respond */
 export function lastArchived(
   slots: SlotRanges,
   source: DatasetIdentity,

@@ -37,10 +37,7 @@ export interface Problem {
   readonly error: BackupError;
 }
 
-/**
- * Finds the archive even without archive.json, which a bucket's lifecycle rule deletes first because it is the oldest object.
- * @throws BackupError
- */
+/** Finds the archive even without archive.json, which a bucket's lifecycle rule deletes first because it is the oldest object. */
 async function findArchive(location: BackupLocation, problems: Problem[]): Promise<Archive> {
   try {
     return await readArchive(location, problems);
@@ -51,10 +48,7 @@ async function findArchive(location: BackupLocation, problems: Problem[]): Promi
   }
 }
 
-/**
- * Reads archive.json, or derives it from the manifests if it is corrupt or unreadable.
- * @throws BackupError
- */
+/** Reads archive.json, or derives it from the manifests if it is corrupt or unreadable. */
 export async function readArchive(location: BackupLocation, problems: Problem[] = []): Promise<Archive> {
   const read = async (name: string): Promise<Archive> => {
     const { archive, createdAtMs, source } = await readDocument(location, 'archive', null, name);
@@ -121,7 +115,6 @@ async function archiveInManifests(location: BackupLocation): Promise<Archive | n
   return null;
 }
 
-/** @throws BackupError */
 export async function readCatalog(location: BackupLocation): Promise<Catalog> {
   const problems: Problem[] = [];
   const identity = await findArchive(location, problems);
@@ -168,10 +161,7 @@ export async function readCatalog(location: BackupLocation): Promise<Catalog> {
   return { ...identity, manifests, summaries, notes, indexCount: indexes.length, problems };
 }
 
-/**
- * The catalog for a listing or a restore. A backup with a file that is missing, unreadable or cut off is one of its problems.
- * @throws BackupError
- */
+/** The catalog for a listing or a restore. A backup with a missing, unreadable or truncated file is one of its problems. */
 export async function readRestorable(location: BackupLocation): Promise<Catalog> {
   const catalog = await readCatalog(location);
   const problems = [...catalog.problems];
@@ -198,7 +188,7 @@ function justBefore(name: string): string {
   return name.slice(0, -1);
 }
 
-/** Reads an object of a listing. Null if retention has deleted it since, or if it has a problem. */
+/** Null if retention has deleted the object since the listing, or if it has a problem. */
 export async function readListed<Item>(
   location: BackupLocation,
   name: string,

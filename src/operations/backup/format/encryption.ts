@@ -15,7 +15,6 @@ export function canRead({ decryptor }: BackupLocation, { recipients }: Encrypted
   return recipients === undefined || recipients.some((key) => decryptor?.publicKeys.includes(key));
 }
 
-/** @throws BackupError */
 export function expectKey(location: BackupLocation, name: string, data: Encrypted): void {
   if (canRead(location, data)) return;
   const given = location.decryptor?.publicKeys.join(', ');
@@ -27,7 +26,7 @@ export function expectKey(location: BackupLocation, name: string, data: Encrypte
   );
 }
 
-/** Data without recipients pass unchanged. @throws BackupError */
+/** Data without recipients pass unchanged. */
 export async function* decrypted(
   location: BackupLocation,
   name: string,

@@ -7,7 +7,7 @@ import type { Fork, Manifest, MasterPosition, Position, StreamRange, Summary } f
 export interface ArchiveContents {
   readonly manifests: readonly Manifest[];
   readonly summaries: readonly Summary[];
-  /** The names of the notes; see notes.ts. */
+  /** See notes.ts. */
   readonly notes?: readonly string[];
 }
 
@@ -88,7 +88,6 @@ export class Histories {
     return this.steps(this.ranges, offset, { replid, offset: Infinity }).at(-1)?.to ?? offset;
   }
 
-  /** Whether a range has bytes on the path from an offset to a target. */
   isOnPath(range: StreamRange, from: number, target: Position): boolean {
     const to = Math.min(range.to, target.offset, this.sharedUntil(target.replid, range.replid));
     return Math.max(range.from, from) < to;

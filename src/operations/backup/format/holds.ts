@@ -14,7 +14,6 @@ const SUFFIX = '.hold';
 const RENEWAL_MS = 10 * 60_000;
 const LIFETIME_MS = 3 * RENEWAL_MS;
 
-/** The ids of the snapshots that are held, and the names of the holds that have expired. */
 export function holdsIn(names: readonly string[], nowMs: number): { held: Set<string>; expired: string[] } {
   const holds = names.filter((name) => name.endsWith(SUFFIX));
   const hasExpired = (name: string): boolean =>
@@ -72,7 +71,7 @@ export class Holds {
     return true;
   }
 
-  /** Deletes holds. One that cannot be deleted expires by itself. */
+  /** A hold that cannot be deleted expires by itself. */
   private async remove(names: readonly string[]): Promise<void> {
     await Promise.allSettled(names.map((name) => this.location.remove(name)));
   }

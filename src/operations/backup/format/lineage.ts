@@ -41,7 +41,7 @@ export interface Loss extends Comparison {
   readonly isDeleted: boolean;
 }
 
-/** The stages of an archive, in the order of their ends. */
+/** In the order of the stages' ends. */
 export function stagesOf(contents: ArchiveContents): Stage[] {
   const histories = new Histories(contents);
   const periods = new Map<string, { first: Span; last: Span }>();

@@ -11,10 +11,7 @@ import { idIn, idOf, NOTES } from './object-names.js';
 
 export type NoteKind = 'deleted' | 'restored' | 'refused';
 
-/**
- * @param subject hexadecimal
- * @throws BackupError
- */
+/** @param subject hexadecimal */
 export async function writeNote(
   location: BackupLocation,
   kind: NoteKind,
@@ -24,7 +21,6 @@ export async function writeNote(
   await location.create(`${NOTES}${idOf(atMs, subject)}.${kind}`, Buffer.alloc(0), true);
 }
 
-/** The times of the notes of a kind. */
 export function noteTimes({ notes = [] }: ArchiveContents, kind: NoteKind, subject = '0'): number[] {
   return notes.flatMap((name) => (name.endsWith(`-${subject}.${kind}`) ? (idIn(name)?.atMs ?? []) : []));
 }

@@ -22,7 +22,6 @@ export function idOf(atMs: number, writer: string): string {
   return `${new Date(atMs).toISOString().replace(/[-:]/g, '')}-${writer}`;
 }
 
-/** The id in a name, with its parts; null for a name without one. */
 export function idIn(name: string): { id: string; atMs: number; writer: string } | null {
   const match = ID.exec(name);
   if (match === null) return null;
@@ -42,7 +41,7 @@ export function accessName(id: string): string {
   return `${ACCESS}${id}.json`;
 }
 
-/** The name of a segment. Each hour has its own directory, so that none grows large. */
+/** Each hour has its own directory, so that none grows large. */
 export function segmentName(id: string): string {
   return `${SEGMENTS}${id.slice(0, 'YYYYMMDDTHH'.length)}/${id}.segment`;
 }

@@ -46,7 +46,7 @@ export function cutAt(
   const shardMarks = before.shards.map((shard, index) => {
     const end = areSlotsStable ? next.shards[index] : undefined;
     const offset = end === undefined ? shard.offset : refined(atMs, shard, end, evidence);
-    // Early releases noted the offset of a replica that was behind, when its master did not answer.
+    // Early releases recorded the offset of a lagging replica when its master did not respond.
     const reached =
       shard.slots === null ? evidence.earlier.filter(({ replid }) => replid === shard.replid) : [];
     return part(

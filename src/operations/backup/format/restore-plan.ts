@@ -26,9 +26,9 @@ export interface PlanPart {
 export interface RestorePlan {
   /** The point in time of the data. It is before the requested time if that is in a gap or after the newest restore point. */
   readonly atMs: number;
-  /** The gap that the wanted time is in. */
+  /** The gap that contains the requested time. */
   readonly gap: Gap | null;
-  /** Two parts share a slot only while it moves. If both have a key, that of the earlier part counts. */
+  /** Two parts share a slot only while it moves. If both have a key, the earlier part wins. */
   readonly parts: readonly PlanPart[];
   /** The id of the users and settings at that time, if the source was a group. */
   readonly access?: string;
@@ -129,7 +129,7 @@ export async function planRestore(
   };
 }
 
-/** The checked bytes of the stream after a part's snapshot. @throws BackupError */
+/** The verified bytes of the stream after a part's snapshot. */
 export async function* readSteps(location: BackupLocation, steps: PlanPart['steps']): AsyncIterable<Buffer> {
   const readAhead = 4;
   for (let at = 0; at < steps.length; at += readAhead) {

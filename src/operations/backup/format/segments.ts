@@ -30,7 +30,6 @@ export function encodeSegment(
   return Buffer.concat([encodeDocument(hash, 'segment', archive, header, isEncrypted), ...bytes]);
 }
 
-/** A piece and its bytes in the form in which they are stored. */
 export async function encodePiece(
   { hash, encryptor }: BackupLocation,
   piece: Omit<Piece, 'sha256'>,
@@ -45,7 +44,7 @@ function storedBytes({ sizeBytes, from, to }: Piece): number {
   return sizeBytes ?? to - from;
 }
 
-/** Reads the header, and checks that the last byte is there. @throws BackupError */
+/** Reads the header, and checks that the last byte exists. */
 export async function readSegment(
   location: BackupLocation,
   archive: string | null,
@@ -69,15 +68,12 @@ export async function readSegment(
   throw corrupt(name, 'its header is unterminated');
 }
 
-/** Reads and checks the bytes of a piece. @throws BackupError */
+/** Verifies the bytes of the piece. */
 export async function readPiece(location: BackupLocation, piece: StoredPiece): Promise<Buffer> {
   return await joined(decrypted(location, piece.segment, piece, [await readStoredPiece(location, piece)]));
 }
 
-/**
- * Reads and checks the stored bytes of a piece, without decrypting them.
- * @throws BackupError
- */
+/** Verifies the stored bytes of a piece, without decrypting them. */
 export async function readStoredPiece(location: BackupLocation, piece: StoredPiece): Promise<Buffer> {
   const length = storedBytes(piece);
   const bytes = await readAll(location, piece.segment, { start: piece.start, length });

@@ -10,7 +10,6 @@ import { manifestName, snapshotName } from './object-names.js';
 import { MarkerSearch } from './restore-marker.js';
 import type { Manifest, SnapshotFile } from './types.js';
 
-/** A snapshot file with the fields of its manifest. */
 export interface StoredSnapshot extends SnapshotFile {
   readonly id: string;
   readonly atMs: number;
@@ -25,7 +24,7 @@ export function systemOf({ origin }: Manifest): string {
   return origin?.system ?? '';
 }
 
-/** The public keys of a backup; none if it is not encrypted. */
+/** Empty if the backup is not encrypted. */
 export function recipientsOf({ files }: Manifest): readonly string[] {
   return files.at(0)?.recipients ?? [];
 }
@@ -77,10 +76,7 @@ export async function writeSnapshot(
   return hasMarker ? { ...file, isMidRestore: true } : file;
 }
 
-/**
- * The checksum of a file. An encrypted one gets a CRC, which finds corruption without the key and is cheap; the cipher already
- * authenticates it.
- */
+/** An encrypted file gets a CRC, which is cheap and finds corruption without the key. The cipher already authenticates the file. */
 function checksum(
   { hash }: BackupLocation,
   isEncrypted: boolean,
@@ -128,10 +124,7 @@ export async function* readStoredSnapshot(
   if (digest.hex() !== (file.crc64 ?? file.sha256)) throw corrupt(name, 'its checksum is wrong');
 }
 
-/**
- * Checks the size of a file by reading only its end.
- * @throws BackupError
- */
+/** Reads only the end of the file. */
 export async function checkSize(
   location: BackupLocation,
   { id, name, sizeBytes }: StoredSnapshot,

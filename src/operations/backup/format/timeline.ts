@@ -24,7 +24,6 @@ export interface Timeline {
   readonly marks: readonly Mark[];
 }
 
-/** The restorable part of a span. */
 export interface RestorableSpan extends Span {
   /** From this time on each shard has a snapshot that leads to the span. */
   readonly basedAtMs: number;
@@ -64,7 +63,6 @@ export function timelineOf(contents: ArchiveContents): Timeline {
   return { windows, gaps, marks: marksOf(contents, histories) };
 }
 
-/** The newest restore point at or before a time; null if there is none. */
 export function restorePointAtOrBefore({ windows }: Timeline, atMs: number): number | null {
   const window = windows.findLast(({ fromMs }) => fromMs <= atMs);
   return window === undefined ? null : Math.min(window.toMs, atMs);

@@ -147,7 +147,7 @@ const shardState = v.object({
   arriving: v.nullable(v.object({ offset: count, slots: pairs })),
 });
 
-/** Slots whose masters do not answer. Their keys are those of the restore point `sinceMs`; null if the archive has none. */
+/** Slots whose masters do not respond. Their keys are those of the restore point `sinceMs`; null if the archive has none. */
 export type Silence = Shaped<typeof silence>;
 const silence = v.object({ slots: pairs, sinceMs: v.nullable(count) });
 

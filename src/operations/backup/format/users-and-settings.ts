@@ -14,7 +14,7 @@ export function isHash(rule: string): boolean {
   return rule.startsWith('#');
 }
 
-/** Encodes users and settings. Only an encrypted location gets the password hashes. */
+/** Only an encrypted location gets the password hashes. */
 export async function encodeAccess(
   { encryptor }: BackupLocation,
   id: string,
@@ -38,7 +38,6 @@ export async function encodeAccess(
   return { id, recipients: encryptor.publicKeys, content: bytes.toString('base64') };
 }
 
-/** @throws BackupError */
 export async function findAccess(
   location: BackupLocation,
   { archive, manifests }: Catalog,
@@ -50,7 +49,6 @@ export async function findAccess(
   );
 }
 
-/** @throws BackupError */
 export async function decodeAccess(location: BackupLocation, record: AccessRecord): Promise<Access> {
   const name = `The record ${record.id} of the users and settings`;
   const stored = Buffer.from(record.content, record.recipients === undefined ? 'utf8' : 'base64');

@@ -12,7 +12,7 @@ export interface ArchivedDataset {
   readonly identity: DatasetIdentity;
   /** The dataset's last restore point with keys. */
   readonly lastMs: number;
-  /** The number of keys; null if the archive does not record it. */
+  /** Null if the archive does not record the number. */
   readonly keyCount: number | null;
 }
 

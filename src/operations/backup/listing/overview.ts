@@ -37,7 +37,7 @@ export interface Overview extends Timeline {
   /** The starts and the ends of restores into the servers, as the stream has them. */
   readonly restores: readonly Restore[];
   readonly losses: readonly Loss[];
-  /** The times in which shards did not answer, and the others were archived. */
+  /** The periods in which some shards did not respond, while the others were archived. */
   readonly silences: readonly (Window & Silence)[];
   readonly snapshots: readonly StoredSnapshot[];
   readonly manifests: readonly Manifest[];
@@ -46,7 +46,6 @@ export interface Overview extends Timeline {
   readonly problems: readonly string[];
 }
 
-/** @throws BackupError */
 export async function overviewOf(location: BackupLocation, catalog: Catalog): Promise<Overview> {
   const timeline = timelineOf(catalog);
   const manifests = await inParallel(catalog.manifests, MAX_CONCURRENT_READS, (manifest) =>
@@ -88,10 +87,7 @@ function silencesOf({ summaries }: ArchiveContents): (Window & Silence)[] {
   );
 }
 
-/**
- * The starts and ends of restores. A restore sets its marker several times, and two followers may have seen it, so only the first start and
- * the first end count.
- */
+/** A restore sets its marker several times, and two followers may have seen it, so only the first start and the first end count. */
 function restoresOf({ summaries }: ArchiveContents): RestoreMark[] {
   return summaries
     .flatMap(({ restores }) => restores ?? [])
@@ -130,7 +126,6 @@ async function withKeys(location: BackupLocation, manifest: Manifest): Promise<M
   return { ...manifest, files };
 }
 
-/** The number of keys in a backup; null if it is not known. */
 export function keysOf({ files }: Manifest): number | null {
   return files.some(({ keys }) => keys === undefined)
     ? null
@@ -181,7 +176,7 @@ export function sourceChanges({
     .map(({ atMs, origin }) => ({ atMs, master: origin?.masters.join(', ') ?? 'an unknown server' }));
 }
 
-/** The time at which the stream ends, if that is after all restore points; otherwise null. */
+/** The time at which the stream ends, if that is after all restore points. */
 export function unreachableUntilMs(
   { summaries }: ArchiveContents,
   windows: readonly Window[],

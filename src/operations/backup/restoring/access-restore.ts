@@ -42,7 +42,7 @@ export async function wantedAccess(
   }
 }
 
-/** Restores users and settings. Its methods throw RestoreError. */
+/** The methods throw RestoreError. */
 export class AccessRestore {
   report: AccessReport = { made: [], left: [] };
   private hasSent = false;
@@ -54,7 +54,7 @@ export class AccessRestore {
     private readonly request: RestoreRequest,
   ) {}
 
-  /** Makes the report, and changes nothing. */
+  /** Builds the report, and changes nothing. */
   async check({ link, address }: Master): Promise<void> {
     const { servers, hash, backup, request } = this;
     const isRequested = request.access === 'replace';
@@ -93,7 +93,7 @@ export class AccessRestore {
     );
   }
 
-  /** Updates the user of this restore. That comes last, because it may remove permissions that the restore needs. */
+  /** The user of this restore is updated last, because the update may remove permissions that the restore needs. */
   writeCurrentUser({ link }: Master): Promise<void> {
     return commit(
       link,
@@ -106,7 +106,7 @@ export class AccessRestore {
   }
 }
 
-/** The commands for the changes. The settings share one, because the server validates some of them together. */
+/** The settings share one command, because the server validates some of them together. */
 function commandsOf(changes: readonly AccessChange[]): { changes: AccessChange[]; args: Args }[] {
   const settings = changes.filter(({ kind }) => kind === 'setting');
   const users = changes
@@ -125,7 +125,7 @@ function commandsOf(changes: readonly AccessChange[]): { changes: AccessChange[]
   ];
 }
 
-/** Finds the changes that the target would refuse. A server checks permissions and the group's rules when it queues a command. */
+/** A server checks permissions and the group's rules when it queues a command. */
 async function refusals(link: TargetLink, changes: readonly AccessChange[]): Promise<AccessReport['left']> {
   if (changes.length === 0) return [];
   const reasonOf = (text: string): string => {

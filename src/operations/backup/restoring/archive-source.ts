@@ -39,7 +39,7 @@ const FOLLOWER_POLL_MS = 500;
 type Warn = (text: string) => void;
 
 /**
- * Creates the source. Its methods throw BackupError and RestoreError.
+ * The source's methods throw BackupError and RestoreError.
  * @param isHolding retention keeps the snapshots of the restore point until the source is closed
  */
 export function archiveSource(
@@ -227,7 +227,7 @@ function partOf(
   };
 }
 
-/** Loads the snapshot of a part and applies its stream. @throws BackupError, RestoreError */
+/** Loads the snapshot of a part and applies its stream. */
 export async function replay(
   { random }: Platform,
   location: BackupLocation,

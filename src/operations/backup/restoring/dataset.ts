@@ -15,7 +15,6 @@ import type { DatasetIdentity, DatasetLabel } from '../../../replication/dataset
 import type { Access } from '../format/types.js';
 import { RestoreError } from './errors.js';
 
-/** One snapshot of a dataset. */
 export interface DatasetPart {
   /** The snapshot's name in errors. */
   readonly name: string;
@@ -32,7 +31,7 @@ export interface Dataset {
   readonly identity: string;
   /** The point in time of the data; null if it is not known. */
   readonly timeMs: number | null;
-  /** Two parts may share a slot that was moving. If both have a key, the earlier part counts. */
+  /** Two parts may share a slot that was moving. If both have a key, the earlier part wins. */
   readonly parts: readonly DatasetPart[];
   /** True if it is known before a walk that the data were backed up during an incomplete restore. */
   readonly isMidRestore?: boolean;
@@ -46,7 +45,10 @@ export interface Dataset {
   readonly settle?: (loss: Loss, target: DatasetIdentity) => Promise<void>;
   /** Says which of the wanted slots were not archived up to this time. `isAcceptable`: their data are the latest that exist. */
   readonly silence?: { readonly text: string; readonly isAcceptable: boolean };
-  /** Reads the users and settings of a group. @throws BackupError */
+  /**
+   * Reads the users and settings of a group.
+   * @throws BackupError
+   */
   readonly readAccess?: () => Promise<Access>;
 }
 
@@ -58,7 +60,6 @@ export interface Source {
    * @param slots parts without any of these slots may be left out
    */
   open(untilMs: number | null, slots?: SlotSet): Promise<Dataset>;
-  /** Called when the datasets are no longer read. */
   close?(): Promise<void>;
 }
 
@@ -129,7 +130,7 @@ export async function walk(
   return contents;
 }
 
-/** Walks one snapshot, also over its expired keys. @throws RestoreError */
+/** Walks one snapshot, including its expired keys. */
 export function walkPart(
   part: Omit<DatasetPart, 'slots'>,
   onEntry: Visitor['onEntry'] = () => undefined,

@@ -21,7 +21,6 @@ import { RestoreError, unfit } from './errors.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
 import { checkDataset } from './target-checks.js';
 
-/** @throws RestoreError */
 export async function restoreToFile(
   platform: StoragePlatform,
   path: string,

@@ -21,10 +21,7 @@ const PAIRS_PER_COMMAND = 100;
 /** The limit for a string that is sent with RESTORE, because a server blocks while it decodes a payload. */
 const MAX_STRING_PAYLOAD_BYTES = 16 * 1024 * 1024;
 
-/**
- * Whether a string is sent with SET or MSET, which spare both sides the checksum. Strings of medium length stay compressed in a RESTORE
- * payload.
- */
+/** SET and MSET spare both sides the checksum. Strings of medium length stay compressed in a RESTORE payload. */
 export function isSentPlain({ type, stringBytes }: RawEntry): boolean {
   return (
     type === ValueTypeCode.String &&

@@ -1,4 +1,4 @@
-/** The connections to the present masters of a server, a Sentinel group or a cluster. */
+/** The connections to the current masters of a server, a Sentinel group or a cluster. */
 import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
 import { delay } from '../../../base/platform/delay.js';
@@ -32,10 +32,7 @@ export interface Master {
 }
 
 export class Masters {
-  /**
-   * The masters. In a cluster this includes those without slots, because they keep functions. For a restore of some slots it is only their
-   * owners.
-   */
+  /** In a cluster this includes the masters without slots, because they keep functions. A restore of some slots has only their owners. */
   readonly all: Master[] = [];
 
   /** @param indexBySlot for each slot, the index of its master in {@link all} */
@@ -44,7 +41,6 @@ export class Masters {
     readonly indexBySlot: Int16Array,
   ) {}
 
-  /** @throws RestoreError */
   static async open(finder: MasterFinder, target: RestoreTarget): Promise<Masters> {
     const states = ownersAmong(await finder.read().catch(unavailable), target.slots);
     // A backup accepts a named replica in place of its master, but a restore writes only to the given address.
@@ -100,8 +96,8 @@ export class Masters {
   }
 
   /**
-   * Proves that the present history of the target has all writes so far. A replaced master accepts writes until it learns of
-   * its successor, and they are lost.
+   * Proves that the target's current history has all writes so far. A replaced master accepts writes until it learns of its successor, and
+   * they are lost.
    * @throws RestoreError
    */
   async expectNoFailover(): Promise<void> {
@@ -123,7 +119,7 @@ export function unavailable(error: unknown): never {
   throw hasCode(error, 'SOURCE') ? new RestoreError('UNAVAILABLE', error.message) : error;
 }
 
-/** Checks that no failover has happened. A proxy keeps the connection across one, so only the server behind it can reveal it. */
+/** A proxy keeps the connection across a failover, so only the server behind it can reveal one. */
 export async function expectSameHistory({ link, info }: Pick<Master, 'link' | 'info'>): Promise<void> {
   const now = await link.info('server', 'replication');
   const isSame = (field: string): boolean => now.get(field) === info.get(field);

@@ -75,7 +75,6 @@ export class ReplayedServer {
     this.replay = new Replay(this.server);
   }
 
-  /** @throws RestoreError */
   async load(read: () => AsyncIterable<Buffer>): Promise<void> {
     const loader = this.persistence.loading.newLoader(this.server.keyspace, false);
     let magic = '';
@@ -104,7 +103,7 @@ export class ReplayedServer {
   }
 
   /**
-   * Applies a replication stream. An unfinished transaction is left out.
+   * An unfinished transaction is left out.
    * @throws RestoreError
    */
   async apply(stream: AsyncIterable<Buffer>): Promise<void> {
@@ -164,7 +163,6 @@ export class ReplayedServer {
     yield frame.trailer();
   }
 
-  /** Frees the memory of the data. */
   close(): void {
     this.deleteAll();
     this.server.close();

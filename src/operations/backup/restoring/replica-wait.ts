@@ -12,7 +12,10 @@ const ROUND_MS = 1000;
 const PROGRESS_TIMEOUT_MS = 30_000;
 const FULL_SYNC_TIMEOUT_MS = 10 * 60_000;
 
-/** As many replicas must confirm as the master had before the restore. @throws RestoreError */
+/**
+ * As many replicas must confirm as the master had before the restore.
+ * @throws RestoreError
+ */
 export async function waitForReplicas(
   { clock, timers }: Pick<Platform, 'clock' | 'timers'>,
   { link, info }: Pick<Master, 'link' | 'info'>,

@@ -17,7 +17,10 @@ export class RestoreRetries {
     private readonly observer: RestoreObserver,
   ) {}
 
-  /** Connects to the present masters, and waits for those that are away. @throws RestoreError */
+  /**
+   * Connects to the current masters, and waits for those that are unreachable.
+   * @throws RestoreError
+   */
   async open(firstPauseMs = 0): Promise<Masters> {
     const { clock, timers } = this.platform;
     const endMs = clock.monotonicMs() + RETRY_LIMIT_MS;

@@ -78,7 +78,6 @@ export class ServerRestore {
     this.selection = { pattern: request.pattern, nowMs: platform.clock.nowMs() };
   }
 
-  /** @throws RestoreError, BackupError */
   async run(): Promise<RestoreResult> {
     return await closing(await findMasters(this.platform, this.target), (finder) =>
       this.checkAndWrite(finder),
@@ -237,10 +236,7 @@ export class ServerRestore {
     return { keys, libraries: libraries.reduce((a, b) => Math.max(a, b)) };
   }
 
-  /**
-   * Refuses masters that have served clients and have keys. The keys may be the clients', even if an interrupted restore has left its
-   * marker.
-   */
+  /** Refuses masters that have served clients and have keys. The keys may be the clients', even beside an interrupted restore's marker. */
   private async expectEmpty(servingMasters: readonly Master[]): Promise<void> {
     const { pattern } = this.request;
     let keys = 0;
@@ -400,7 +396,7 @@ function isFault(error: unknown): error is RestoreError | BackupError {
   return error instanceof RestoreError || error instanceof BackupError;
 }
 
-/** The value of the marker key; empty without one. */
+/** Empty without a marker. */
 async function readMarker(masters: Masters): Promise<string> {
   return textOf(await masters.linkOf(MARKER_KEY).call('GET', MARKER_KEY));
 }

@@ -73,7 +73,6 @@ export class SlotRestore {
     this.selection = { pattern: request.pattern, slots, nowMs: platform.clock.nowMs() };
   }
 
-  /** @throws RestoreError, BackupError */
   async run(): Promise<RestoreResult> {
     if (this.target.mode !== 'cluster')
       unfit('--slots needs a sharded group or a cluster, and the target is neither');
@@ -153,7 +152,7 @@ export class SlotRestore {
   }
 
   private async checkRights(masters: Masters, dataset: Dataset, needs: TargetRequirements): Promise<void> {
-    // So far only values that need several commands have added to the needed commands.
+    // At this point `needs.commands` has only the commands of values that take several commands.
     if (needs.commands.size > 0) needs.addCommand('RENAMENX', SOME_KEY, SOME_KEY);
     if (needs.contents.functions.size > 0) needs.addCommand('FUNCTION', 'RESTORE', '');
     needs.addCommand('SET', SOME_KEY, '');

@@ -25,7 +25,7 @@ function command(name: string, run: (client: Client, request: Request) => void):
   };
 }
 
-/** A server without replication and cluster does not have these. */
+/** A server without replication and cluster mode lacks these commands. */
 const streamOnlyCommands: readonly CommandSpec[] = [
   command('replconf', () => undefined),
   // The other CLUSTER subcommands concern slot owners, which a backup's checkpoints record.
@@ -45,7 +45,7 @@ const SCRIPT_COMMANDS = ['function', 'script', 'eval', 'evalsha', 'fcall'];
 const PAYLOAD_COMMANDS = ['restore', 'restore-asking'];
 const PAYLOAD_INDEX = 3;
 
-/** Returns a test of whether a replay can apply a command. It cannot apply one that is renamed, or belongs to a module. */
+/** A replay cannot apply a command that is renamed, or belongs to a module. */
 export function replayTest(): (request: Request) => boolean {
   const table = new CommandTable();
   table.register(replayedCommands);

@@ -72,7 +72,6 @@ interface SizeLimits {
   readonly payloadBytes: number;
 }
 
-/** What a dataset needs of its target. */
 export class TargetRequirements {
   readonly contents = new Contents();
   readonly memory = new MemoryEstimate();
@@ -151,10 +150,7 @@ export class TargetRequirements {
   }
 }
 
-/**
- * Reads the entire dataset, and refuses a corrupt or incomplete one.
- * @throws RestoreError
- */
+/** Reads the entire dataset, and refuses a corrupt or incomplete one. */
 export async function checkDataset(
   request: RestoreRequest,
   observer: RestoreObserver,
@@ -187,7 +183,7 @@ export async function checkDataset(
   );
 }
 
-/** Checks that a master can hold the types, the databases and the longest value. @throws RestoreError */
+/** Checks that a master can hold the types, the databases and the longest value. */
 export async function checkMaster(
   master: Master,
   {
@@ -279,10 +275,7 @@ async function checkLength(link: TargetLink, bytes: number, unsplitBytes: number
   }
 }
 
-/**
- * @param pattern the keys that the restore deletes or overwrites; null for all
- * @throws RestoreError
- */
+/** @param pattern the keys that the restore deletes or overwrites; null for all */
 export async function checkMemory(
   masters: Masters,
   { memory }: TargetRequirements,
@@ -301,10 +294,7 @@ export function keyBytesAt(masters: Masters, master: Master, memory: MemoryEstim
   return memory.bytesAt(master.info, (slot) => masters.all[masters.indexBySlot[slot]] === master);
 }
 
-/**
- * @param freedBytes the memory of the keys that are deleted first; null if all are
- * @throws RestoreError
- */
+/** @param freedBytes the memory of the keys that are deleted first; null if all are */
 export async function checkRoom(
   { link, info }: Master,
   keyBytes: number,
@@ -344,7 +334,10 @@ export async function bytesOfKeys(link: TargetLink, pattern: string, slots?: Slo
   return (measuredBytes * keyCount) / Math.max(1, measuredCount);
 }
 
-/** Decodes a value to detect corruption inside it. Throws MalformedPart. */
+/**
+ * Decodes a value to detect corruption inside it.
+ * @throws MalformedPart
+ */
 export function decode(entry: RawEntry): void {
   if (!isForeign(entry.type)) withValue(entry, () => undefined);
 }

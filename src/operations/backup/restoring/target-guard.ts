@@ -38,7 +38,7 @@ export class TargetGuard {
     return this.mark.branch;
   }
 
-  /** Checks the user's rights, and finds out whether an earlier run has got to its last step. @throws RestoreError */
+  /** Checks the user's permissions, and whether an earlier run has reached its last step. */
   async check(masters: Masters): Promise<void> {
     await masters.each(hasGuard);
     const earlier = marksOf(masters).filter(
@@ -98,7 +98,6 @@ export class TargetGuard {
     this.isActive = [...this.before.values()].some(({ length }) => length > 0);
   }
 
-  /** @throws RestoreError */
   async end(masters: Masters): Promise<void> {
     const isSameRestore = (other: RestoreMark): boolean =>
       other.id === this.mark.id || (other.content === this.mark.content && covers(this.mark, other));
@@ -131,10 +130,7 @@ export function marksOf({ all }: Masters): RestoreMark[] {
   return all.flatMap(({ marks }) => marks);
 }
 
-/**
- * @param needsEmpty the master must have no keys
- * @throws RestoreError
- */
+/** @param needsEmpty the master must have no keys */
 export async function setMarks(
   master: Master,
   marks: readonly RestoreMark[],

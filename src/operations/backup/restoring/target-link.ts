@@ -9,7 +9,7 @@ import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { SECTIONS_REFUSED, type Servers, type Args } from '../taking/servers.js';
 import { RestoreError } from './errors.js';
 
-/** These errors end when a failover, a start or the move of a slot is over. */
+/** These errors end when a failover, a start or a slot move is over. */
 const TRANSIENT_ERROR =
   /^(READONLY|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|NOTLEADING|NOREPLICAS|UNCONFIRMED|UNBLOCKED|RESTORING)\b/;
 
@@ -65,7 +65,7 @@ export class TargetLink {
     this.commandCount++;
   }
 
-  /** Sends the collected commands, and resolves when more may be collected. @throws RestoreError */
+  /** Sends the collected commands, and resolves when more may be collected. */
   async flush(): Promise<void> {
     const { output, connection } = this;
     if (output.length > 0) connection.write(output.buffer.subarray(0, output.length));
@@ -73,7 +73,7 @@ export class TargetLink {
     output.clear();
   }
 
-  /** Resolves to the replies, which may be errors. All earlier commands have succeeded then. @throws RestoreError */
+  /** Resolves to the replies, which may be errors. By then all earlier commands have succeeded. */
   async requestAll(commands: readonly Args[]): Promise<WireReply[]> {
     [this.firstQueryNumber, this.responses] = [this.commandCount, []];
     for (const args of commands) this.send(args);
@@ -94,7 +94,7 @@ export class TargetLink {
     return reply;
   }
 
-  /** Requests INFO. A server that refuses the sections returns its default ones. */
+  /** A server that refuses the sections returns its default ones. */
   async info(...sections: Args): Promise<InfoFields> {
     if (this.acceptsSections) {
       const reply = await this.request(['INFO', ...sections]);
@@ -105,7 +105,6 @@ export class TargetLink {
     return infoFields(textOf(await this.call('INFO')));
   }
 
-  /** The error for an error reply. */
   refusal(text: string, subject: string): RestoreError {
     const code = TRANSIENT_ERROR.test(text) ? 'UNAVAILABLE' : 'REFUSED';
     return new RestoreError(code, `${this.name} refuses ${subject}: ${textFromBytes(text)}`);

@@ -17,10 +17,7 @@ export function unusedKey(slot: number, prefix = `${MARKER_KEY}:`): string {
   for (let i = 0; ; i++) if (keySlot(`${prefix}${i}`) === slot) return `${prefix}${i}`;
 }
 
-/**
- * Checks the permission for commands by queuing them in a transaction.
- * @throws RestoreError
- */
+/** Checks the permission for commands by queuing them in a transaction. */
 export async function checkCommands({ link, slot }: Master, commands: readonly Args[]): Promise<void> {
   const key = unusedKey(Math.max(0, slot));
   const usable = commands.filter((args) => slot !== -1 || !args.includes(SOME_KEY));
@@ -49,12 +46,10 @@ export async function hasKeyPatterns({ link, slot }: Master): Promise<boolean> {
   );
 }
 
-/** @throws RestoreError */
 export function checkKeys(link: TargetLink, keys: readonly string[]): Promise<void> {
   return expectNoDenial(link, keys.map(trialOf), ([, key]) => `the key ${quoteBytes(key)}`);
 }
 
-/** Tries every key of the dataset. @throws RestoreError */
 export async function checkDatasetKeys(
   masters: Masters,
   dataset: Dataset,

@@ -11,14 +11,16 @@ import { sourceError, type Servers } from './servers.js';
 const STALL_LIMIT_MS = 120_000;
 
 export interface Download {
-  /** The position of the snapshot's data. */
   readonly position: Position;
   readonly bytes: AsyncIterable<Buffer>;
-  /** Ends the download. The caller must call it in every case. */
+  /** The caller must always close the download. */
   close(): void;
 }
 
-/** Resolves when the server has begun the snapshot. @throws BackupError */
+/**
+ * Resolves when the server has begun the snapshot.
+ * @throws BackupError
+ */
 export async function beginDownload(
   servers: Servers,
   server: ServerState,

@@ -17,7 +17,10 @@ export interface FollowerLink {
   readonly isHidden: boolean;
 }
 
-/** The caller sends PSYNC next. @throws BackupError */
+/**
+ * The caller sends PSYNC next.
+ * @throws BackupError
+ */
 export async function openFollowerLink(
   servers: Servers,
   { address, info }: ServerState,

@@ -23,7 +23,7 @@ export interface Source {
   readonly serverCredentials: Credentials;
   readonly sentinelCredentials: Credentials;
   readonly timeoutMs: number;
-  /** In a cluster only the masters of these slots need to answer. */
+  /** In a cluster only the masters of these slots need to respond. */
   readonly slots?: SlotSet;
 }
 
@@ -134,10 +134,7 @@ function groupMaster(servers: Servers, source: Source, name: string): Pick<Maste
   let latestEpoch = 0;
   discovery.on('master', ({ configEpoch }) => (latestEpoch = configEpoch));
   discovery.start();
-  /**
-   * Members without a majority name no master to applications. The last master may have the only copy of the data, so a backup still needs
-   * it.
-   */
+  /** Members without a majority name no master. The last master may have the only copy of the data, so a backup still needs it. */
   const lastMaster = async (error: unknown): Promise<{ address: HostAndPort }> => {
     const cutOff = (error instanceof DiscoveryError ? error.refusals : [])
       .filter((refusal) => refusal.error instanceof ReplyError && refusal.error.code === 'IDONTKNOW')
@@ -166,7 +163,7 @@ function groupMaster(servers: Servers, source: Source, name: string): Pick<Maste
 }
 
 class ClusterMasters {
-  /** The nodes that answered last. Their views name the masters. */
+  /** The nodes that responded last. Their views name the masters. */
   private views: readonly NodeState[] = [];
 
   constructor(
@@ -223,7 +220,7 @@ class ClusterMasters {
     return slot === -1 ? null : slot;
   }
 
-  /** A node may not know its own address, so the address at which it has answered counts. */
+  /** A node may not know its own address, so the address at which it has responded is used. */
   private addressesOf(isWanted: (node: NodeState['myself']) => boolean): HostAndPort[] {
     const responders = new Map(this.views.map(({ myself, address }) => [myself.id, address]));
     const nodes = this.views.flatMap((view) => view.nodes).filter(isWanted);

@@ -42,7 +42,6 @@ export class MovingSlots {
     private readonly signal: AbortSignal,
   ) {}
 
-  /** @throws BackupError */
   async copy(slots: readonly number[]): Promise<void> {
     for (let at = 0; at < slots.length; at += SLOTS_PER_BATCH) {
       let left = slots.slice(at, at + SLOTS_PER_BATCH);

@@ -31,13 +31,11 @@ export const UNKNOWN_REPLID = '';
 const SECTIONS = ['server', 'replication', 'persistence', 'keyspace', 'dataset', REVISION_SECTION];
 const NODES = ['CLUSTER', 'NODES'];
 
-/** @throws BackupError */
 export async function readServer(servers: Servers, address: HostAndPort): Promise<ServerState> {
   const info = await servers.info(address, SECTIONS);
   return stateOf(servers, address, info.has('role') ? info : await servers.info(address, []));
 }
 
-/** @throws BackupError */
 export async function readNode(servers: Servers, address: HostAndPort): Promise<NodeState> {
   const read = async (): Promise<readonly Reply[]> => {
     const sections = servers.withoutSections.has(formatAddress(address)) ? [] : SECTIONS;
@@ -73,7 +71,7 @@ export function modeOf({ info }: Pick<ServerState, 'info'>): string | undefined 
   return info.get('redis_mode') ?? info.get('server_mode');
 }
 
-/** Whether a server is linked to its master. A replica without a link may lack any number of writes. */
+/** A replica without a link to its master may lack any number of writes. */
 export function hasLink({ info }: ServerState): boolean {
   return info.get('master_link_status') === 'up';
 }

@@ -45,7 +45,10 @@ export class Servers {
     readonly timeoutMs: number,
   ) {}
 
-  /** Sends commands in one pipeline. An error reply is a reply. @throws BackupError */
+  /**
+   * An error reply is returned, and not thrown.
+   * @throws BackupError
+   */
   async pipeline(
     address: HostAndPort,
     commands: readonly Args[],
@@ -72,10 +75,7 @@ export class Servers {
     return replies;
   }
 
-  /**
-   * Requests INFO. A server that refuses the sections returns its default ones.
-   * @throws BackupError
-   */
+  /** A server that refuses the sections returns its default ones. */
   async info(address: HostAndPort, sections: Args): Promise<InfoFields> {
     if (sections.length < 2 || !this.withoutSections.has(formatAddress(address))) {
       const [reply] = await this.pipeline(address, [['INFO', ...sections]]);
@@ -87,8 +87,9 @@ export class Servers {
   }
 
   /**
-   * Opens a connection for the caller alone, logs in, and lets the caller greet the server within the same time limit. If the server
-   * refuses the login, the next command says so. @throws BackupError
+   * Opens a connection for the caller alone, logs in, and lets the caller greet the server within the same timeout. If the server refuses
+   * the login, the next command says so.
+   * @throws BackupError
    */
   async openDedicated<Link>(
     address: HostAndPort,

@@ -80,7 +80,7 @@ export async function beginShardSnapshot(
   }
 }
 
-/** Stores all keys of a snapshot, so that a stream can continue it, and ends its download. @throws BackupError */
+/** Stores all keys of a snapshot, so that a stream can continue it, and ends its download. */
 export async function storeUnfiltered(
   location: BackupLocation,
   id: string,

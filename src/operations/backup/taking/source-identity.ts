@@ -15,7 +15,7 @@ export function identityOf(masters: readonly ServerState[]): DatasetIdentity {
   );
 }
 
-/** The slots of a master; null outside a cluster. */
+/** Null outside a cluster. */
 export function slotsOf(master: ServerState): SlotRanges | null {
   return isNode(master) ? rangesOf(master.myself).map(({ first, last }) => [first, last]) : null;
 }

@@ -138,7 +138,7 @@ function refuseOlderData(catalog: Catalog, states: readonly ServerState[]): void
       throw sourceError(address, 'it is a replica that lacks writes which the backups have already');
 }
 
-/** Checks that the files still exist, because another process that found the location full may have deleted them as abandoned. */
+/** Another process that found the location full may have deleted the files as abandoned. */
 async function expectFiles(location: BackupLocation, { id, files }: Manifest): Promise<void> {
   for (const { name } of files) await readAll(location, snapshotName(id, name), { start: 0, length: 1 });
 }

@@ -84,7 +84,6 @@ const CHANGING_CONNECTION: readonly Probe[] = ['PSYNC', 'REPLCONF', 'MULTI'];
 export const PROBES = [DIRECT_PROBES, PREFERABLY_QUEUED_PROBES, QUEUED_PROBES].flatMap((table) =>
   Object.keys(table),
 ) as readonly Probe[];
-/** The commands for reading keys. */
 export const READS: readonly Probe[] = ['SCAN', 'PTTL', 'EXISTS', 'TYPE'];
 /** The commands with which a rollback writes into a fenced source. */
 export const FENCED_WRITES: readonly Probe[] = ['MULTI', 'EXEC', 'EVAL', 'CONFIG SET'];

@@ -20,10 +20,9 @@ import {
 /** FLUSHALL also saves an empty snapshot, so it is only used if the source refuses FLUSHDB. */
 export type FlushCommand = 'FLUSHDB' | 'FLUSHALL';
 
-/** A rollback does not usually send these to the source. */
+/** A rollback does not usually send these commands to the source. */
 const UNUSED: readonly Probe[] = ['PSYNC', 'REPLCONF', 'FLUSHALL', 'EVAL_RO'];
 
-/** @throws MigrationError */
 export async function rehearse(
   context: MigrationContext,
   inventory: Inventory,

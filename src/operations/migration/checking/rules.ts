@@ -50,7 +50,7 @@ const CONNECTION_BYTES = 1024 * 1024;
 /** The same data may need much less memory in Vedette, so only a clear excess stops the copy beforehand. */
 const CERTAIN_EXCESS = 2;
 const TYPES: ReadonlySet<string> = new Set(['none', 'string', 'list', 'set', 'zset', 'hash', 'stream']);
-/** Applications do not send these. */
+/** Applications do not send these commands. */
 const INTERNAL_COMMAND =
   /^(member|session|migration|psync|sync|replconf|cluster\|(syncslots|migration))(\||$)/;
 /** Redis 8 and Valkey 9 always have these modules. Their use shows in the commands and types. */
@@ -59,7 +59,7 @@ const MULTI_KEY_COMMAND =
   /^(exec|eval.*|fcall.*|rename(nx)?|copy|smove|b?lmove|b?rpoplpush|mset(nx|ex)|[sz](union|inter|diff).*|zrangestore|geosearchstore|bitop|pfmerge|sort|lcs|b?[lz]mpop|b[lr]pop|bzpop.*)$/;
 const QUEUE_KEY = /^(bull:[^:]+):|^(.+):stalled-check$/;
 
-/** The size of the source's data; null if it does not report it. */
+/** Null if the source does not report its size. */
 export function dataBytesOf({ infos }: Facts): number | null {
   if (!infos.every((info) => info.has('used_memory'))) return null;
   const overhead = ['used_memory_startup', 'mem_replication_backlog', 'mem_clients_normal'];
@@ -394,7 +394,7 @@ const RULES = [
   crossSlotUse,
 ];
 
-/** The findings of all rules, the most severe first. */
+/** The most severe findings come first. */
 export function findingsOf(facts: Facts): Finding[] {
   return RULES.flatMap((rule) => [...rule(facts)]).sort(
     (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity),

@@ -9,7 +9,7 @@ import type { Args } from '../../backup/taking/servers.js';
 import { MigrationError } from '../errors.js';
 import type { Shards } from '../migration-side.js';
 
-/** The size of a batch, which is limited because a server blocks while it applies one. */
+/** The size is limited because a server blocks while it applies a batch. */
 export const BATCH_BYTES = 128 * 1024;
 const SCANNED_BYTES = 64 * 1024;
 

@@ -92,7 +92,7 @@ export class CopyGuard {
     return true;
   }
 
-  /** Called when the target has a complete copy of the present source. */
+  /** Called when the target has a complete copy of the current source. */
   endConsent(): void {
     this.hasConsent = false;
   }

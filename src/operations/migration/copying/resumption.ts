@@ -4,7 +4,7 @@ import type { ServerState } from '../../backup/taking/server-state.js';
 import type { Shards } from '../migration-side.js';
 import type { TargetState } from '../target/state.js';
 
-/** Why a full resynchronization is needed; null if the streams can continue. */
+/** Null if the streams can continue. */
 export function reasonForFullSync(state: TargetState, source: Shards): string | null {
   if (state.failure !== undefined) return 'a write has failed';
   if (state.first.scanned !== undefined) return 'a copy by SCAN has no position in the stream';

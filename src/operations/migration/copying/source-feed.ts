@@ -39,7 +39,6 @@ export class SourceFeed {
     return new SourceFeed(servers, server, (await openFollowerLink(servers, server, purpose)).connection);
   }
 
-  /** Resolves to the position of the snapshot. */
   async beginSnapshot(): Promise<Position> {
     const [, replid, offset] = /^\+FULLRESYNC (\w+) (\d{1,16})$/.exec(await this.psync('?', -1)) ?? [];
     if (replid === undefined) throw sourceError(this.server.address, 'it sends no snapshot');
@@ -59,7 +58,6 @@ export class SourceFeed {
     }
   }
 
-  /** Resolves to the next bytes of the stream. */
   async next(): Promise<Buffer[]> {
     await this.until(() => this.streamChunks.length > 0);
     return this.take(this.streamChunks);

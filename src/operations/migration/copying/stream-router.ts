@@ -38,7 +38,7 @@ export class StreamRouter {
   private readonly selected: number[];
   private readonly commands = new CommandTable();
   private readonly request = new Request();
-  /** The offset after the present command. */
+  /** The offset after the current command. */
   private offset = 0;
 
   /** @param appliedOffsets each target shard already has the writes up to its offset */

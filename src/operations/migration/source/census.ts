@@ -85,7 +85,7 @@ export async function countKeys(
   };
 }
 
-/** Refuses masters that have keys but no slots. An abandoned move leaves its keys there, and no stream covers them. */
+/** An abandoned slot move leaves its keys at a master without slots, and no stream covers them. */
 export async function expectNoKeysWithoutSlots(
   source: MigrationSide,
   { nodes }: Pick<SourceServer, 'nodes'>,

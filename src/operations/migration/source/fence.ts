@@ -26,7 +26,7 @@ export function formerIn({ former = '' }: MigrationRecord): FormerSettings {
   return parseJson(former, formerShape) ?? {};
 }
 
-/** The commands that set the fence. The members of `vedette serve` accept only the plain fence. */
+/** The members of `vedette serve` accept only the plain fence. */
 export function fenceCommands(server: SourceServer, { id }: MigrationRecord): Args[] {
   return settingCommands(server, [FENCE[1], server.isManaged || id === undefined ? FENCE[3] : markOf(id)]);
 }
@@ -35,7 +35,7 @@ export function unfenceCommands(server: SourceServer, former: FormerSettings): A
   return settingCommands(server, former[server.name] ?? Object.values(former).at(0) ?? DEFAULT_SETTINGS);
 }
 
-/** Write the present settings and users to the configuration files. */
+/** The commands that write the current settings and users to the configuration files. */
 export function saveCommands({ isManaged, hasAclFile, users }: SourceServer): Args[] {
   return isManaged ? [] : [['CONFIG', 'REWRITE'], ...(hasAclFile && users !== null ? [['ACL', 'SAVE']] : [])];
 }

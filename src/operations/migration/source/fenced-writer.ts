@@ -31,7 +31,7 @@ export class FencedWriter implements BatchSink {
     private readonly needsOldForms: boolean,
   ) {}
 
-  /** Unblocks blocked clients. A BLPOP that passed the fence before it was set would consume copied elements. */
+  /** A BLPOP that passed the fence before it was set would consume copied elements. */
   async unblockClients(): Promise<void> {
     const blockedCount = (await this.link.info('clients')).get('blocked_clients');
     if (blockedCount === '0') return;

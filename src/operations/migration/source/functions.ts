@@ -66,10 +66,7 @@ export class FunctionTransfer {
     }
   }
 
-  /**
-   * Loads the libraries into the source, which must have no fence. Resolves to the reason if a master keeps its former libraries, and
-   * otherwise to null.
-   */
+  /** The source must have no fence. Resolves to the reason if a master keeps its former libraries, and otherwise to null. */
   async apply(): Promise<string | null> {
     const { source } = this.context;
     if (!this.isNeeded) return null;

@@ -17,9 +17,9 @@ export interface SourceServer {
   readonly address: HostAndPort;
   readonly name: string;
   readonly info: InfoFields;
-  /** The server's write settings; null if it refuses CONFIG GET. */
+  /** Null if the server refuses CONFIG GET. */
   readonly settings: WriteSettings | null;
-  /** The server's ACL users; null if it has no ACL, or does not show it. */
+  /** Null if the server has no ACL, or does not show it. */
   readonly users: Users | null;
   /** The user of this process. */
   readonly login: string;
@@ -249,10 +249,7 @@ function isConnectedReplica({ info }: SourceServer): boolean {
   return info.get('master_link_status') === 'up' || info.get('master_sync_in_progress') === '1';
 }
 
-/**
- * Whether two servers belong to one deployment. Behind NAT an announced address can lead to an unrelated server, which must never be
- * fenced.
- */
+/** Behind NAT an announced address can lead to a server of another deployment, which must never be fenced. */
 function areRelated(known: SourceServer, other: SourceServer): boolean {
   const histories = ({ info }: SourceServer): string[] =>
     ['master_replid', 'master_replid2']

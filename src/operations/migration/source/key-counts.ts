@@ -9,14 +9,14 @@ const DATABASES_PER_REQUEST = 17;
 const MAX_DATABASES = 4096;
 
 export interface ServerKeys {
-  /** The key counts of the databases that have keys. */
+  /** Only the databases that have keys. */
   readonly byDatabase: ReadonlyMap<number, number>;
   readonly total: number;
   /** The number of keys without an expiry time; null if that is unknown. */
   readonly persistent: number | null;
 }
 
-/** The key counts in INFO; null if it does not show them. */
+/** Null if INFO does not show the counts. */
 export function keysIn(info: InfoFields): ServerKeys | null {
   const byDatabase = keyCountsIn(info);
   return byDatabase.size > 0 || info.has('vedette_version') ? { byDatabase, ...countKeys(info) } : null;

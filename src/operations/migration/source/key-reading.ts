@@ -74,7 +74,7 @@ export class KeyReader {
     }
   }
 
-  /** Reads the values of keys; null for a key that does not exist. */
+  /** The result is null for a key that does not exist. */
   async dump(database: number, keys: readonly string[]): Promise<(DumpedKey | null)[]> {
     const dumps = await this.atOwners(keys, (reader, shardKeys) => reader.read(database, shardKeys));
     const bytes = dumps.reduce((sum, dump) => sum + (dump === null ? 0 : bytesOf(dump)), 1);
@@ -105,7 +105,6 @@ export class KeyReader {
     );
   }
 
-  /** Whether each key exists. */
   async has(database: number, keys: readonly string[]): Promise<boolean[]> {
     if (this.shards.isCluster && database !== 0) return keys.map(() => false);
     return (await this.request(database, keys, 'EXISTS')).map((reply) => reply !== '0');

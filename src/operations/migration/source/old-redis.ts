@@ -7,7 +7,7 @@ import type { Args } from '../../backup/taking/servers.js';
 export const MIN_MAJOR_VERSION = 5;
 const RDB_VERSION = 9;
 
-/** The server's release as a number; NaN if it does not report one. */
+/** NaN if the server does not report its release. */
 export function releaseOf(info: InfoFields): number {
   return Number.parseFloat(info.get('redis_version') ?? '');
 }

@@ -30,7 +30,6 @@ export function parseUsers(lines: readonly unknown[]): Users {
   );
 }
 
-/** The users as they would be without the fence. */
 export function unfencedUsers(users: Users): Users {
   const entries = [...users].filter(([name]) => !name.startsWith(SAVED_PREFIX));
   return new Map(
@@ -45,7 +44,7 @@ export function hasReadFence({ users, login }: SourceServer): boolean {
   return users?.has(SAVED_PREFIX + login) === true;
 }
 
-/** The commands that back up the users. They must have succeeded before {@link restrictUsers}. */
+/** These commands must have succeeded before {@link restrictUsers}. */
 export function saveUsers(server: SourceServer): Args[] {
   return applicationUsers(server).flatMap(([name, rules]) =>
     server.users?.has(SAVED_PREFIX + name) === true ? [] : [saveUser(server, name, rules)],
@@ -56,7 +55,7 @@ export function restrictUsers(server: SourceServer): Args[] {
   return applicationUsers(server).map(([name, rules]) => setUser(name, restrictions(server, name, rules)));
 }
 
-/** The commands that restore the users. They must have succeeded before {@link deleteSavedUsers}. */
+/** These commands must have succeeded before {@link deleteSavedUsers}. */
 export function restoreUsers(server: SourceServer): Args[] {
   return applicationUsers(server)
     .filter(([name]) => server.users?.has(SAVED_PREFIX + name))

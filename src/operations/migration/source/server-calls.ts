@@ -11,7 +11,7 @@ export interface ServerProblem {
   readonly reason: string;
 }
 
-/** Sends commands on a new connection. A failed connection gives error replies. */
+/** A failed connection gives error replies. */
 export async function queryServer(
   { platform, credentials, timeoutMs }: Servers,
   address: HostAndPort,

@@ -111,7 +111,6 @@ export async function redetect(
   return { gap: `The sentinels ${names} do not answer, so disconnected replicas are unknown.`, ...present };
 }
 
-/** The addresses at which a sentinel answers. */
 export async function sentinelsAmong(
   { platform, login }: Detection,
   addresses: readonly HostAndPort[],

@@ -198,7 +198,7 @@ class PieceReader {
     this.adapt(args, args.length / argsPerElement);
   }
 
-  /** Adapts the piece size, because the elements of the last piece may be larger than the average. */
+  /** The elements of the last piece may be larger than the average. */
   private adapt(args: readonly string[], elements: number): void {
     const bytes = args.reduce((sum, arg) => sum + arg.length + FRAME_BYTES, 0);
     this.count = Math.min(2 * this.count, this.fitting(Math.max(this.value.elementBytes, bytes / elements)));

@@ -108,8 +108,7 @@ export class ValueReader {
   }
 
   async open(): Promise<void> {
-    // Use CLIENT NO-TOUCH, because reading every key would disturb the eviction order. Redis 7.0 lacks it, and managed services lack
-    // CONFIG.
+    // Use CLIENT NO-TOUCH, because reading every key would disturb the eviction order. Redis 7.0 lacks it; managed services lack CONFIG.
     const [, server, ...configs] = await this.link.requestAll([
       ['CLIENT', 'NO-TOUCH', 'ON'],
       ['INFO', 'server'],
@@ -142,7 +141,7 @@ export class ValueReader {
     if (info.has('evicted_keys')) this.evictions.observe(Number(info.get('evicted_keys')), this.freeBytes);
   }
 
-  /** Reads the values of keys; null for a key that does not exist. */
+  /** The result is null for a key that does not exist. */
   async read(database: number, keys: readonly string[]): Promise<(DumpedKey | null)[]> {
     if (keys.length === 0) return [];
     await this.measure();

@@ -89,7 +89,7 @@ export async function planAccess(
   };
 }
 
-/** Copies the users and settings. Resolves to the remarks about those in which the target may differ. */
+/** Resolves to the remarks about the users and settings in which the target may differ. */
 export async function copyAccess(context: MigrationContext, state: TargetState): Promise<readonly string[]> {
   const { subjects, changes, gaps } = await planAccess(context, state);
   if (changes.length === 0) return gaps;

@@ -75,10 +75,7 @@ function identitiesIn({ first, shards: { masters } }: TargetState): {
   };
 }
 
-/**
- * Looks for an original that still runs. Without dataset labels, only that distinguishes a clone from a target that has failed over or
- * moved.
- */
+/** Without dataset labels, only a running original distinguishes a clone from a target that has failed over or moved. */
 async function findOriginal(
   { servers }: MigrationSide,
   { first, shards: { masters } }: TargetState,

@@ -23,7 +23,7 @@ const SOURCE_FIELDS = /^(source|topology|identity)$/;
 
 const functionsShape = v.array(v.string());
 
-/** The records of the copy that the target falls back to: the present one if it is complete, and otherwise the retained one. */
+/** The records of the copy that the target falls back to: the current one if it is complete, and otherwise the retained one. */
 export function fallbackRecords({ records }: TargetState): readonly MigrationRecord[] {
   return isCompleteCopy(records)
     ? records

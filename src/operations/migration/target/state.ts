@@ -25,7 +25,6 @@ import { parsePosition, type StreamPosition } from './positions.js';
 export const UNVERIFIED = 'unverified';
 const REPLICA_WAIT_MS = 1000;
 
-/** The error for an error reply to the command MIGRATION. */
 export function targetError(name: string, reply: string): MigrationError {
   const [code] = reply.split(' ', 1);
   const text = textFromBytes(reply);

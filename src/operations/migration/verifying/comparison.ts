@@ -78,7 +78,7 @@ function bodyOf(dump: DumpedKey | null): string | null | undefined {
   return dump === null ? null : 'payload' in dump ? dump.payload.slice(0, -FOOTER_BYTES) : undefined;
 }
 
-/** The content of a value; null for a hash whose fields have all expired. */
+/** Null for a hash whose fields have all expired. */
 function contentOf(nowMs: number, dump: DumpedKey): Content | null {
   if ('commands' in dump) {
     const { type, commands } = dump;

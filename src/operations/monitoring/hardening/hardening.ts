@@ -10,7 +10,7 @@ import { peerUsersOf, planHardening } from './plan.js';
 import type { CliPrefixes, Hardening } from './script.js';
 import { queryServerFacts, type ServerFacts } from './server-facts.js';
 
-/** Plans the hardening steps. Resolves to the reason if none is safe now, because they would miss an instance or hide a fault. */
+/** Resolves to the reason if no step is safe now, because the steps would miss an instance or hide a fault. */
 export async function hardeningOf(
   survey: Survey,
   status: Status,

@@ -24,7 +24,7 @@ export async function findOpenAccess(
     const responding = [...probes.values()].filter(
       ({ options, reading }) => options.kind === kind && reading?.response,
     );
-    // An instance may answer at several addresses.
+    // An instance may respond at several addresses.
     const distinct = [
       ...new Map(responding.map((probe) => [probe.reading?.response?.id || probe, probe])).values(),
     ];
@@ -39,7 +39,7 @@ export async function findOpenAccess(
   };
 }
 
-/** Describes the open access; null if nothing is open. */
+/** Null if nothing is open. */
 export function openAccessText({ sentinels, buses }: OpenAccess): string | null {
   if (sentinels.length > 0)
     return `No password protects the ${sentinels.length === 1 ? 'sentinel' : 'sentinels'} ${enumerated(sentinels)}, so anybody who can connect can redirect the clients.`;

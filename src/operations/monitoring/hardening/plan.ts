@@ -160,9 +160,7 @@ function grant(
   }
 }
 
-/**
- * Enables the AOF. A server that restarts with `appendonly yes` loads only its AOF, so that must be complete before the setting is saved.
- */
+/** A server that restarts with `appendonly yes` loads only its AOF, so the AOF must be complete before the setting is saved. */
 function enableAof({ script }: Context, servers: readonly Server[]): void {
   const isUnfinished = line([
     'grep',

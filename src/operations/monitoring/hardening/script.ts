@@ -39,12 +39,12 @@ export class Script {
     private readonly openSentinels: readonly string[],
   ) {}
 
-  /** Adds a step. Steps with the same text are merged, and one without commands is left out. */
+  /** Steps with the same text are merged, and a step without commands is left out. */
   step(text: string, commands: readonly string[]): void {
     if (commands.length > 0) this.steps.set(text, [...(this.steps.get(text) ?? []), ...commands]);
   }
 
-  /** Adds a note. Notes that differ only in their instances are merged. */
+  /** Notes that differ only in their instances are merged. */
   note(text: NoteText, about: readonly Peer[] = []): void {
     const key = text('');
     this.notes.set(key, { text, about: [...(this.notes.get(key)?.about ?? []), ...about] });

@@ -20,7 +20,7 @@ const CAUSES: Readonly<Partial<Record<StepKind, readonly StepKind[]>>> = {
 const USUAL_ORDER = Object.keys(STEPS);
 
 /**
- * Orders steps by causality. Each instance's steps keep their order.
+ * Each instance's steps keep their order.
  * @param steps sorted by time
  */
 export function inCausalOrder(steps: readonly Step[]): Step[] {

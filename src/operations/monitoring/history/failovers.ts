@@ -30,11 +30,10 @@ export interface Failover {
   readonly startMs: number;
   /** The time until the successor was announced. */
   readonly totalMs: number | null;
-  /** A one-line summary of the failover. */
   readonly title: string;
   /** The phases that have ended, in their order. */
   readonly phases: readonly { readonly phase: string; readonly ms: number }[];
-  /** The failover's steps in causal order. */
+  /** In causal order. */
   readonly steps: readonly TimelineStep[];
 }
 
@@ -62,7 +61,7 @@ export const FAILURE_EVENTS: readonly StepKind[] = [
 const LATE_STEPS_MS = 60_000;
 /** Steps of different instances that are closer than this may be in either order. */
 const CLOCK_MARGIN_MS = 2000;
-/** A switchover that has had no step for so long has no part in a later failure. */
+/** A switchover that has had no step for this long is unrelated to a later failure. */
 const IDLE_SWITCHOVER_MS = 5000;
 
 interface FailoverDraft {
@@ -71,7 +70,7 @@ interface FailoverDraft {
   switched: Step | null;
 }
 
-/** Groups steps into failovers, oldest first. */
+/** The oldest failover comes first. */
 export function failoversOf(steps: readonly Step[], names = PLAIN_NAMES): Failover[] {
   const drafts: FailoverDraft[] = [];
   const current = new Map<string, FailoverDraft>();

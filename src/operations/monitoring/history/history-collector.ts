@@ -25,7 +25,7 @@ export class HistoryCollector {
   private readonly stepsByProcess = new Map<string, readonly Step[]>();
   private readonly localSteps: Step[] = [];
 
-  /** Fetches an instance's history. Resolves to false if it keeps none, like Redis and Valkey. */
+  /** Resolves to false if the instance keeps no history, like Redis and Valkey. */
   async fetch(probe: Probe): Promise<boolean> {
     const { address: observer, kind } = probe.options;
     const info = probe.reading?.response?.info;
@@ -131,7 +131,7 @@ function withLastContact(step: Step, observer: Reading | null): Step {
   return { ...step, silentMs, heardMs: hasHeard ? heardMs : undefined };
 }
 
-/** The silence before a suspicion, for members that do not tell it: Redis and Valkey. */
+/** The silence before a suspicion, for instances that do not report it: Redis and Valkey. */
 function timeoutOf(voter: Reading | null, masterName: string): number {
   const view = voter?.lastResponse?.masters.find(({ name }) => name === masterName);
   return (

@@ -49,7 +49,6 @@ type Logins = Readonly<
   Record<'server' | 'sentinel', { readonly username?: string; readonly password?: string }>
 >;
 
-/** The logins as options of a discovery or a proxy. */
 export function discoveryLogins({ server, sentinel }: Logins) {
   return {
     masterUsername: server.username,
@@ -193,7 +192,7 @@ export class LocalObserver extends Observer {
   private async pollNode(node: LocalMember): Promise<void> {
     if (node.state !== 'running' || this.polled.has(node)) return;
     this.polled.add(node);
-    // A node that does not answer is stopping or starting. Its faults are reported elsewhere.
+    // A node that does not respond is stopping or starting. Its faults are reported elsewhere.
     const reply = await node.call('CLUSTER', 'NODES').catch(() => null);
     this.polled.delete(node);
     if (reply === null || this.timer === null) return;

@@ -4,7 +4,7 @@ import type { Disk } from '../../../base/platform/platform.js';
 export class LogFollower {
   private readBytes = 0;
 
-  /** Skips the present content of the file. */
+  /** Skips the current content of the file. */
   constructor(
     private readonly disk: Pick<Disk, 'statusSync' | 'readFileSync'>,
     private readonly path: string,

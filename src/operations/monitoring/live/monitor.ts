@@ -151,7 +151,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
       if (response === null) this.readAllSoon();
       else this.fetchHistory(address);
       this.observer.update();
-      // A suspicion is shown only while the master does not answer.
+      // A suspicion is shown only while the master does not respond.
       this.showFailovers();
     }
     this.schedule('status', SETTLING_MS.status + this.survey.probes.size, () => {

@@ -36,7 +36,6 @@ interface ObserverEvents {
 }
 
 export class Observer extends EventEmitter<ObserverEvents> {
-  /** The last view of each node. */
   protected readonly views = new Map<string, Nodes>();
   /** The nodes that publish their suspicions. A suspicion may be too short to be in a view. */
   private readonly publishing = new Set<string>();
@@ -54,7 +53,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
       channels: observed.mode === 'sentinel' ? SENTINEL_CHANNELS : [FAILOVER_CHANNEL],
       count: Infinity,
       timeoutMs: SUBSCRIBING_LIMIT_MS,
-      // The user of `vedette watch` needs no right to PING.
+      // The user of `vedette watch` needs no permission for PING.
       pingIntervalMs: null,
       retryDelayMs: RETRY_DELAY_MS,
       servers: () => [...observed.voters().values()],
@@ -63,7 +62,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
     });
   }
 
-  /** Subscribes at the present voters, and ends the subscriptions at former ones. */
+  /** Subscribes at the current voters, and ends the subscriptions at former ones. */
   update(): void {
     this.subscriptions.update();
   }
@@ -81,7 +80,6 @@ export class Observer extends EventEmitter<ObserverEvents> {
       if (eventName.eventName !== 'pfail' || !this.publishing.has(node)) this.report(node, eventName);
   }
 
-  /** Forgets a node that has left the cluster. */
   forget(node: string): void {
     this.views.delete(node);
     this.publishing.delete(node);

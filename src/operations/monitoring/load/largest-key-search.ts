@@ -15,7 +15,7 @@ import type { Probe } from '../reading/probe.js';
 import type { Survey } from '../reading/survey.js';
 import type { LargeKey, LargestKeys } from './load.js';
 
-/** A slice scans about so many keys, so that the replica's acknowledgements are not delayed for long. */
+/** A slice scans about this many keys, so that the replica's acknowledgements are not delayed for long. */
 const KEYS_PER_SLICE = 200;
 const MAX_KEYS = 20;
 

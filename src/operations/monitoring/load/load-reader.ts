@@ -76,7 +76,7 @@ export class LoadReader {
     };
   }
 
-  /** Takes a sample of the counters. Resolves to the group's slow log, if its members keep one. */
+  /** Resolves to the group's slow log, if its members keep one. */
   private async takeSample(notes: string[]): Promise<readonly SlowEntry[] | null> {
     const { survey, status } = this.topology;
     const atMs = this.nowMs;

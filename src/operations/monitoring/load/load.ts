@@ -10,11 +10,11 @@ export interface Load {
   readonly clients: readonly (Work & ClientSource)[];
   /** The latencies at the proxies of `vedette serve`; null for other topologies. */
   readonly waits: Latencies | null;
-  /** The memory use of each master. */
+  /** One entry for each master. */
   readonly memory: readonly Memory[];
-  /** The slow commands, newest first. */
+  /** Newest first. */
   readonly slowLog: readonly SlowCommand[];
-  /** The largest keys; null until a search is requested. */
+  /** Null until a search is requested. */
   readonly largestKeys: LargestKeys | null;
   /** If false, the slow log has no arguments, and no search can be requested. */
   readonly showsKeys: boolean;

@@ -48,7 +48,7 @@ function perSecond({ from, to }: Period, before: number, after: number): number 
   return to.atMs > from.atMs ? (growth(before, after) * 1000) / (to.atMs - from.atMs) : 0;
 }
 
-/** The growth of a counter. One that has fallen was reset. */
+/** A counter that has fallen was reset. */
 function growth(before: number, after: number): number {
   return after < before ? after : after - before;
 }

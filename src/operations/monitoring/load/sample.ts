@@ -14,7 +14,7 @@ export interface Counts {
   readonly microseconds: number;
 }
 
-/** One entry of a slow log. Its texts are bytes. */
+/** The texts are bytes. */
 export interface SlowEntry {
   readonly id: number;
   readonly server: string;
@@ -35,7 +35,7 @@ export interface MembersLoad {
 
 export interface ServerSample {
   readonly name: string;
-  /** When the sample was taken, on the monotonic clock. */
+  /** On the monotonic clock. */
   readonly atMs: number;
   readonly info: Fields;
   /** The counters by client source; null if the server does not report them. */
@@ -55,7 +55,7 @@ export function dataProbes({ probes }: Survey, { members }: Status): Probe[] {
   return members.flatMap(({ role, address }) => (role === 'sentinel' ? [] : (probes.get(address) ?? [])));
 }
 
-/** All of a server's INFO; null if it does not respond. The probe's next reading shows why. */
+/** Null if the server does not respond. The probe's next reading shows why. */
 export async function queryAllInfo(probe: Probe): Promise<Fields | null> {
   const reply = await replyOf(probe, 'INFO', 'all');
   return typeof reply === 'string' ? fieldsOfLines(reply) : null;
@@ -74,7 +74,6 @@ export async function queryClients(probe: Probe): Promise<ServerSample['clients'
   );
 }
 
-/** A server's slow log; null if it does not report it. */
 export async function querySlowLog(
   probe: Probe,
   server: string,

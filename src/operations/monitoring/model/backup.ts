@@ -3,10 +3,7 @@ import { formatDuration } from '../../../base/text/format.js';
 import type { BackupReport } from '../../../member/model/report.js';
 import type { BackupStatus } from './status.js';
 
-/**
- * A backup counts as old after this time. A follower is at most five seconds behind, and a failover or a change of follower takes less than
- * this.
- */
+/** A follower is at most five seconds behind, and a failover or a change of follower takes less than this time. */
 export const OLD_BACKUP_MS = 60_000;
 /** A follower that reports no problem may be taking a large snapshot, but not for longer than this. */
 export const STOPPED_BACKUP_MS = 15 * 60_000;

@@ -92,7 +92,7 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): 
   const usualOwners = mostCommon(views.map(({ owners }) => owners));
   const lines = new Map<string, NodeView>();
   const suspicions = new Map<string, number>();
-  // While no node answers, the last views still show which nodes there are.
+  // While no node responds, the last views still show which nodes exist.
   const listings = views.length > 0 ? views : lastViewsIn(byAddress.values());
   for (const view of listings.toSorted(
     (a, b) => Number(b.owners === usualOwners) - Number(a.owners === usualOwners),
@@ -149,7 +149,7 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): 
   return nodes.sort((a, b) => compareAddresses(a.address, b.address));
 }
 
-/** The last known views of the nodes, newest first. */
+/** Newest first. */
 function lastViewsIn(readings: Iterable<Reading>): ClusterView[] {
   return [...readings]
     .flatMap(({ lastResponse }) => lastResponse?.cluster ?? [])

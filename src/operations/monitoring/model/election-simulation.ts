@@ -9,7 +9,6 @@ import { NO_MEMBER, NO_TERM, type MemberId } from '../../../failover/durable/ter
 
 export interface Turnout {
   readonly voters: number;
-  /** The number of voters that are in sync. */
   readonly inSyncCount: number;
   readonly needed: number;
   /** The numbers of intact and recovering voters that would respond. The candidate is intact, and has the longest history. */

@@ -54,7 +54,7 @@ export function fileCheck({ response }: Peer, name = ''): CheckResult | null {
   return checks.find(({ code }) => code !== 'ok') ?? checks.at(0) ?? null;
 }
 
-/** Why an instance cannot save its files; null unless it has found that. */
+/** Null unless the instance has found that it cannot save its files. */
 export function fileProblem(member: Peer, name = ''): string | null {
   const check = fileCheck(member, name);
   return check === null || check.code === 'ok' ? null : `cannot save its file (${check.reason})`;

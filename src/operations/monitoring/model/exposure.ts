@@ -4,7 +4,7 @@ import { formatDuration } from '../../../base/text/format.js';
 import type { AssessmentContext } from './findings/rule.js';
 import { numberSetting, type Group } from './topology.js';
 
-/** Describes the possible data loss, with the worst figures of all groups. Undefined if all groups are durable, or have no failover. */
+/** Uses the worst figures of all groups. Undefined if all groups are durable, or have no failover. */
 export function exposureOf({ groups, readings }: AssessmentContext): string | undefined {
   const plain = groups.filter(({ limits }) => !limits.membersOnly);
   if (plain.length === 0 || readings.mode === 'standalone') return undefined;

@@ -1,4 +1,4 @@
-/** When an instance has stopped answering. A voter counts from its own start if it has never heard the instance, which proves nothing. Pure. */
+/** When an instance has stopped responding. A voter that has never heard it counts from its own start, which proves nothing. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
 import { numberIn } from '../../../client/reply-text.js';
 import type { InstanceResponse, Reading } from '../reading/reading.js';
@@ -6,7 +6,7 @@ import type { InstanceResponse, Reading } from '../reading/reading.js';
 /** The margin after a process's start. INFO rounds the uptime to seconds, and is not read at the same time as the view. */
 const START_MS = 2000;
 
-/** Whether a time on the monotonic clock is after the start of the process that has answered. */
+/** Whether a time on the monotonic clock is after the start of the process that has responded. */
 export function isAfterStart({ info, atMs }: InstanceResponse, timeMs: number): boolean {
   return timeMs > atMs - 1000 * (numberIn(info, 'uptime_in_seconds') ?? 0) + START_MS;
 }

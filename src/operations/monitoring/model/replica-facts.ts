@@ -9,10 +9,7 @@ export interface Preferences {
   readonly preferredZone: string;
 }
 
-/**
- * A link counts as silent after this time. A replica acknowledges its position each second, and the master sends PING every ten seconds by
- * default.
- */
+/** A replica acknowledges its position each second, and the master sends PING every ten seconds by default. */
 const SILENT_SECONDS = 4;
 
 export function candidateOf(replica: Server, group: readonly Server[], preferences: Preferences): Candidate {
@@ -97,7 +94,7 @@ export interface Lag {
   readonly lagSeconds: number | null;
 }
 
-/** Unknown unless the master answers and the replica is linked to it. */
+/** Unknown unless the master responds and the replica is linked to it. */
 export function lagOf(replica: Server, master: Server): Lag {
   const produced = master.response === null ? null : numberIn(master.info, 'master_repl_offset');
   const isLinked = replica.info.get('master_link_status') === 'up' && hasDataOf(replica.info, master);

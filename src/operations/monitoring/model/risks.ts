@@ -40,7 +40,7 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
     };
   }
   const { master } = group;
-  // The replicas that a master has lost may well go on without it.
+  // The replicas that a master has lost may well continue without it.
   if (master.info.get('durable_survives_failure') === '0' && !lacksReplicas(master)) {
     yield {
       code: 'no-successor',
@@ -69,7 +69,7 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
   }
 }
 
-/** Finds expired certificates. Open connections outlive a certificate, including those of this program, so no dry run shows its expiry. */
+/** Open connections outlive a certificate, including those of this program, so no dry run shows its expiry. */
 export function* expiredCertificates(servers: readonly Server[], timeMs: number): Iterable<Risk> {
   for (const server of servers) {
     if (!certificateExpiries(server.info, timeMs).some(({ use, leftMs }) => use === 'server' && leftMs <= 0))

@@ -21,10 +21,9 @@ import { acknowledgementsAt, hasFailedDisk, refusesPing } from './write-availabi
 
 /** The commands that Vedette's sentinels need. They send REPLICAOF alone if a server refuses the rest of the transaction. */
 const NEEDED_BY_VEDETTE: ReadonlySet<string> = new Set(['INFO', 'SLAVEOF']);
-/** Sentinels name their connections after so many characters of their ids. */
+/** Sentinels name their connections after this many characters of their ids. */
 const NAMED_ID_LENGTH = 8;
 
-/** A sentinel as the leader of the failover. */
 interface Leader {
   readonly sentinel: Peer;
   readonly votes: Election['votes'];
@@ -185,7 +184,7 @@ export function monitorsOtherServer(sentinel: Peer, { name, master, replicas }: 
   return view?.master !== master.address && replicas.some(({ address }) => address === view?.master);
 }
 
-/** Sentinels ask each other about an address, so one that knows the master only by a loopback address does not answer for it. */
+/** Sentinels query each other by address, so one that knows the master only by a loopback address does not confirm its failure. */
 function hasOtherAddress(voter: Peer, { name, fields }: SentinelView): boolean {
   const own = viewOf(voter, name)?.fields;
   if (own === undefined) return false;
@@ -193,7 +192,7 @@ function hasOtherAddress(voter: Peer, { name, fields }: SentinelView): boolean {
   return isLocalMachineHost(own.get('ip') ?? '') !== isLocalMachineHost(fields.get('ip') ?? '');
 }
 
-/** A member of a durable group follows a new master without an order. */
+/** A member of a durable group follows a new master without being repointed. */
 function findsMaster({ facts }: Candidate): boolean {
   return facts.durable?.isMember === true;
 }

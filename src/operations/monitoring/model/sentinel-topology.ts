@@ -1,4 +1,4 @@
-/** Puts the views of all sentinels and the answers of their servers together. Pure. */
+/** Joins the views of all sentinels and the responses of their servers. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
 import { addressIn, listedReplicas, numberIn, type Fields } from '../../../client/reply-text.js';
 import { majorityOf } from '../../../failover/vote-count.js';
@@ -34,7 +34,6 @@ const DEFAULT_DOWN_AFTER_MS = 30_000;
 /** A sentinel refuses a replica whose link has been down for this many times `down-after-milliseconds`. */
 const LINK_DOWN_FACTOR = 10;
 
-/** A sentinel with its view of one master. */
 interface Watcher {
   readonly sentinel: Peer;
   readonly view: SentinelView;
@@ -74,7 +73,7 @@ export function sentinelTopology(readings: Readings): Topology {
   };
 }
 
-/** The sentinels that answer, and those that the answering ones know. */
+/** The sentinels that respond, and those that they know. */
 function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[] {
   const readings = [...byAddress.values()].filter(({ kind }) => kind === 'sentinel');
   const responding = responsesById(readings);
@@ -159,7 +158,7 @@ function contactsIn(observations: readonly SentinelObservation[], clockShiftMs: 
 }
 
 function isSuspectedByMajority(observations: readonly SentinelObservation[]): boolean {
-  // A sentinel also marks a master as down that answers as a replica.
+  // A sentinel also marks a master as down if it responds as a replica.
   const isMisplaced = (fields: Fields): boolean =>
     flagsOf(fields).includes('master') && fields.get('role-reported') === 'slave';
   const suspicions = observations.filter(

@@ -9,14 +9,14 @@ export const OVERDUE_PING_MS = 3000;
 /** Sentinels send PING at least once a second. */
 const TWO_PINGS_MS = 2000;
 
-/** The disagreement of a sentinel with a master that answers. */
+/** The disagreement of a sentinel with a master that responds. */
 export const SUSPECTS_MASTER = 'considers the master down';
 
 export function viewOf({ response }: Peer, name: string): SentinelView | undefined {
   return response?.masters.find((view) => view.name === name);
 }
 
-/** The fields that a sentinel has for the instance at this address; undefined if it does not know it. */
+/** Undefined if the sentinel does not know the instance. */
 export function fieldsFor(
   { fields, replicas, sentinels }: SentinelView,
   address: string,
@@ -29,7 +29,7 @@ export function unverifiedSentinels({ fields }: SentinelView): string[] {
   return fields.get('unverified-sentinels')?.split(',') ?? [];
 }
 
-/** The number of sentinels that a sentinel knows, including itself. */
+/** Includes the sentinel itself. */
 export function knownSentinelCount(view: SentinelView): number {
   return view.sentinels.length + unverifiedSentinels(view).length + 1;
 }

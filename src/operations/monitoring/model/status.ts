@@ -20,7 +20,7 @@ export interface Status {
   readonly summary: string;
   readonly members: readonly InstanceStatus[];
   readonly groups: readonly GroupStatus[];
-  /** The findings, the most severe first. */
+  /** The most severe first. */
   readonly findings: readonly Finding[];
   /** The findings as they are shown to people: one entry for each root cause, the most severe first. */
   readonly causes: readonly Cause[];
@@ -61,10 +61,7 @@ export interface BackupStatus {
   readonly problem: string | null;
 }
 
-/**
- * `unlinked`: a replica without a link to its master. `unreachable`: this program gets no response, but other instances do. `suspected`:
- * the reverse.
- */
+/** `unlinked`: a replica without a link to its master. `unreachable`: only other instances get a response. `suspected`: the reverse. */
 export type MemberState = 'up' | 'loading' | 'syncing' | 'unlinked' | 'suspected' | 'unreachable' | 'down';
 
 /** The status of one server, sentinel or cluster node. Figures are null where it does not respond or has none. */
@@ -140,7 +137,7 @@ export interface ManagedMemberStatus {
 export interface GroupStatus {
   /** The master's name at the sentinels. In a cluster the first range of slots, and `+2` for two more ranges. With `--shards` the shard's name. */
   readonly name: string;
-  /** The number of slots; only with `--shards`. */
+  /** Only with `--shards`. */
   readonly slotCount?: number;
   readonly master: string;
   readonly replicas: readonly string[];
@@ -155,10 +152,10 @@ export interface GroupStatus {
 }
 
 export interface ConsistencyStatus {
-  /** `incomplete`: the members that have answered agree. */
+  /** `incomplete`: the members that have responded agree. */
   readonly outcome: 'consistent' | 'incomplete' | 'inconsistent';
   readonly ageMs: number;
-  /** The members whose data are not those of the majority, or without one those of the master. */
+  /** The members whose data differ from the majority's, or without a majority from the master's. */
   readonly differing: readonly string[];
   readonly hasMajority: boolean;
   readonly unanswered: readonly string[];

@@ -13,7 +13,7 @@ export interface Peer {
   /** The instance's response, which may have come from another of its addresses. */
   readonly response: InstanceResponse | null;
   readonly lastResponse: InstanceResponse | null;
-  /** Why this program gets no answer at `address`. */
+  /** Why this program gets no response at `address`. */
   readonly problem: Problem | null;
   /** The instance responds to this program, or the voters have heard from it since it stopped doing so. */
   readonly isAlive: boolean;
@@ -33,7 +33,6 @@ export interface Peer {
   readonly disagreement: string | null;
 }
 
-/** A data server. */
 export interface Server extends Peer {
   /** The fields of the server's INFO or, if it does not respond, those that a sentinel knows. */
   readonly info: Fields;
@@ -60,7 +59,7 @@ export interface ForeignServer extends Hold {
 
 export interface Group {
   readonly name: string;
-  /** The number of slots; only in a cluster. */
+  /** Only in a cluster. */
   readonly ownedSlots?: number;
   /** The name is that of a shard of `--shards`, and not a range of slots. */
   readonly isNamedShard?: boolean;
@@ -91,7 +90,7 @@ export interface Topology {
   readonly outsiders?: readonly Server[];
   readonly groups: readonly Group[];
   readonly sentinels: readonly Peer[];
-  /** The ports at which the members of `vedette serve` answer Sentinel clients. */
+  /** The members' ports for Sentinel clients; only under `vedette serve`. */
   readonly ports?: readonly Peer[];
   /** Nodes of a cluster that belong to no shard with slots, with the role that the others know. */
   readonly spares: readonly { readonly server: Server; readonly role: 'master' | 'replica' }[];
@@ -99,7 +98,7 @@ export interface Topology {
   readonly uncovered: readonly string[];
 }
 
-/** The responses by the ids of their instances. An instance may respond at several addresses. */
+/** An instance may respond at several addresses. */
 export function responsesById(
   readings: Iterable<Reading>,
 ): Map<string, Reading & { readonly response: InstanceResponse }> {
@@ -132,7 +131,7 @@ export function machineOf({ address }: Pick<Peer, 'address'>): string {
   return /^(127\.|::1$)/.test(host) ? LOOPBACK : host;
 }
 
-/** The value that most items have. Of equally frequent ones the first. */
+/** The first value wins a tie. */
 export function mostCommon<Value>(values: readonly Value[]): Value | undefined {
   const counts = new Map<Value, number>();
   for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
@@ -156,7 +155,6 @@ export function nameAt(address: string): string {
   return hasAddress({ address }) ? address : `node ${address.slice(0, 8)}`;
 }
 
-/** The name of one of the servers of a group. */
 export function nameIn({ master, replicas }: Pick<Group, 'master' | 'replicas'>, address: string): string {
   return [master, ...replicas].find((server) => server.address === address)?.name ?? address;
 }

@@ -28,7 +28,7 @@ export function standaloneTopology(readings: Readings): Topology {
   return { groups, sentinels: [], spares, uncovered: [] };
 }
 
-/** The instances from the sentinels' last answers, in their present state. Null if no sentinel has ever described a master. */
+/** The instances from the sentinels' last responses, in their current state. Null if no sentinel has ever described a master. */
 export function rememberedTopology(readings: Readings): Topology | null {
   const { byAddress, names } = readings;
   const memories = [...byAddress.values()]

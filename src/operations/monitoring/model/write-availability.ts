@@ -6,7 +6,7 @@ import type { Doubt } from './election.js';
 import { hasLostData } from './guards.js';
 import { numberSetting, settingOf, type Group, type Server } from './topology.js';
 
-/** Why a master takes no writes. */
+/** Why a master accepts no writes. */
 export interface Outage {
   /** The cause as a sentence. */
   readonly title: string;
@@ -100,7 +100,7 @@ function memoryOutage(master: Server): Outage {
   };
 }
 
-/** A limit with room for more than the server's present data. It is above the present limit. */
+/** A limit above the current one, with room for more than the server's current data. */
 export function raisedLimitBytes({ info }: Server): number {
   const neededBytes = Math.max(numberIn(info, 'maxmemory') ?? 0, numberIn(info, 'used_memory') ?? 0);
   return Math.ceil(neededBytes * MEMORY_GROWTH) + SPARE_BYTES;
@@ -214,7 +214,7 @@ export function demandsTooManyReplicas(master: Server, replicas: readonly Server
   return lacksReplicas(master) && replicas.length > 0 && replicasToWrite(master) > replicas.length;
 }
 
-/** The replicas without which a master takes no writes. */
+/** The number of replicas without which a master accepts no writes. */
 export function replicasNeededBy(server: Server): number {
   return Math.max(replicasToWrite(server), acknowledgementsAt(server));
 }
@@ -259,7 +259,7 @@ function canEvict({ info }: Server): boolean {
   return policy !== 'noeviction' && keyCount(info, policy.startsWith('volatile') ? 'expires' : 'keys') > 0;
 }
 
-/** The number of keys, or of keys with an expiry time, in all databases. */
+/** Summed over all databases. */
 export function keyCount(info: Server['info'], kind: 'keys' | 'expires'): number {
   const databases = [...info].filter(([name]) => /^db\d+$/.test(name));
   return databases.reduce((sum, [, value]) => sum + (numberIn(fieldsOfValue(value), kind) ?? 0), 0);

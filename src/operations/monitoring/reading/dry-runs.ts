@@ -40,7 +40,7 @@ export class DryRuns implements CommandProber {
   ) {}
 
   /**
-   * Runs the dry runs. Never rejects: one that fails has no result.
+   * Never rejects: a dry run that fails has no result.
    * @param earlier a response whose accepted write may be reused
    */
   async run(

@@ -15,7 +15,7 @@ import {
 } from '../../../client/reply-text.js';
 import type { InstanceResponse, ClusterView, InstanceKind, SentinelView } from './reading.js';
 
-/** Sends a command. An error reply is a reply. Rejects if the connection fails. */
+/** Resolves to an error reply too. Rejects if the connection fails. */
 export type SendCommand = (...args: readonly string[]) => Promise<Reply>;
 
 export type Facts = Omit<
@@ -23,7 +23,7 @@ export type Facts = Omit<
   'atMs' | 'streamBytesPerSecond' | 'applicationCommandsPerSecond' | 'syncRejectedAtMs' | 'write' | 'checks'
 >;
 
-/** The settings to read. CONFIG GET shows some of them only when it gets their exact names. */
+/** CONFIG GET shows some of these settings only when it gets their exact names. */
 const SETTINGS = [
   ...['save', 'appendonly', 'stop-writes-on-bgsave-error', 'maxmemory', 'maxmemory-policy', 'databases'],
   ...['requirepass', 'masterauth', 'masteruser', 'repl-backlog-size', 'repl-ping-replica-period'],
@@ -60,8 +60,7 @@ const VIEW_FIELDS = [
 ];
 
 /**
- * Queries an instance.
- * @param earlier a response whose settings, and whose view of a cluster, may be reused; null: query everything
+ * @param earlier a response whose settings, and whose view of a cluster, may be reused; null to query everything
  * @throws ReplyError if the instance refuses a needed command; ClientError if it is not of that kind
  */
 export async function queryInstance(
@@ -147,7 +146,7 @@ async function querySentinel(request: SendCommand): Promise<Facts> {
     );
   if (list instanceof ReplyError) throw list;
   const masters = await Promise.all(elementsOf(list).map((master) => queryMasterView(request, master)));
-  // Sentinels before Redis 6.2 do not tell their id.
+  // Sentinels before Redis 6.2 do not report their id.
   return {
     id: typeof id === 'string' ? printable(id) : '',
     info,

@@ -145,7 +145,7 @@ function userOf(tokens: readonly string[]): User {
   };
 }
 
-/** ACL DRYRUN replies with a text if the user lacks a right, and with an error if the user or the command does not exist. */
+/** ACL DRYRUN replies with a text if the user lacks a permission, and with an error if the user or the command does not exist. */
 async function mayRun(
   prober: CommandProber,
   user: string,

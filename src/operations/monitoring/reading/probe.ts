@@ -52,7 +52,7 @@ const MAX_REFUSAL_MS = 300;
 const SILENT_NAME_SERVER = 'the name server does not answer this machine';
 
 export class Probe {
-  /** The latest reading; null until the first attempt has ended. */
+  /** Null until the first attempt has ended. */
   reading: Reading | null = null;
   private connection: ClientConnection | null = null;
   private inProgress: Promise<void> | null = null;
@@ -91,7 +91,7 @@ export class Probe {
     return this.denials.request(args, () => this.send(args).catch((error: Error) => error));
   }
 
-  /** Opens a further connection, which the caller closes. */
+  /** The caller closes the connection. */
   open(): ClientConnection {
     const { address, timeoutMs, credentials, clientName } = this.options;
     const connection = new ClientConnection(this.platform, {

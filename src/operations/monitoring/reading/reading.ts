@@ -38,7 +38,6 @@ export function isResponding(problem: Problem | null | undefined): boolean {
   return problem?.kind === 'denied' || problem?.kind === 'busy' || problem?.kind === 'full';
 }
 
-/** One master as one sentinel sees it. */
 export interface SentinelView {
   readonly name: string;
   /** The address that clients get. During a failover it changes before the fields do. */
@@ -50,7 +49,6 @@ export interface SentinelView {
   readonly quorumCode: string;
 }
 
-/** A cluster as one node sees it. */
 export interface ClusterView {
   /** When the view was requested, on the monotonic clock. A response may contain an earlier view. */
   readonly atMs: number;
@@ -126,7 +124,7 @@ export interface Checks {
    * instances have none.
    */
   readonly selfChecks: ReadonlyMap<string, readonly Check[]>;
-  /** The permissions at a server; null for a sentinel. */
+  /** Null for a sentinel. */
   readonly rights: Permissions | null;
   /** For a sentinel: its `sentinel-user`, if that user may not ask it for a vote. */
   readonly userWithoutVote?: string;
@@ -160,10 +158,10 @@ export interface InstanceResponse {
 export interface Reading {
   readonly address: string;
   readonly kind: InstanceKind;
-  /** The instance's response; null exactly if there is a problem. */
+  /** Null exactly if there is a problem. */
   readonly response: InstanceResponse | null;
   readonly problem: Problem | null;
-  /** The latest answer, also while there is a problem. */
+  /** The latest response, also while there is a problem. */
   readonly lastResponse: InstanceResponse | null;
   /** When the instance was last queried, on the wall clock. */
   readonly observedMs: number;
@@ -175,7 +173,7 @@ export interface Readings {
   readonly mode: Mode;
   /** Only for `vedette serve`: what its members report. */
   readonly group?: ReportedGroup;
-  /** The wall-clock time of the readings. */
+  /** On the wall clock. */
   readonly timeMs: number;
   /** The wall-clock time minus the monotonic one. */
   readonly clockShiftMs: number;

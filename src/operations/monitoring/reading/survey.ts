@@ -44,9 +44,8 @@ const SEED_KINDS: Readonly<Record<Mode, InstanceKind>> = {
 };
 
 interface SurveyEvents {
-  /** A probe has a new reading. */
   reading: [probe: Probe, previous: Reading | null];
-  /** No instance names this one any more. */
+  /** No other instance names this probe's instance any more. */
   forgotten: [probe: Probe];
 }
 
@@ -142,7 +141,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
     const named = new Set(responses.flatMap((response) => [...this.namedBy(response).keys()]));
     for (const [address] of this.listed) named.add(address);
     for (const [address, probe] of this.probes) {
-      // A sentinel does not name itself, and it may be the last one that answers.
+      // A sentinel does not name itself, and it may be the last one that responds.
       if (named.has(address) || this.seeds.includes(address) || probe.reading?.response?.masters.length)
         continue;
       probe.close();
@@ -183,10 +182,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
     return [...new Set(views.map(({ name }) => name))].sort();
   }
 
-  /**
-   * The instances that a group of `vedette serve` lists. Its servers work while their members hang, so they are probed without a member's
-   * report.
-   */
+  /** The servers that a group of `vedette serve` lists work while their members hang, so they are probed without a member's report. */
   private get listed(): ReadonlyMap<string, InstanceKind> {
     return this.target.group?.().instances ?? new Map();
   }

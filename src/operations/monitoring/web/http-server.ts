@@ -85,8 +85,7 @@ function refusalOf(
   { passwordHashes, metricsTokenHashes, hostNames, host }: SiteOptions,
   hash: Hashing,
 ): HttpResponse | null {
-  // Check `Host` against DNS rebinding, in which another site points its own name at this address. Browsers always send the name; some
-  // health checks do not.
+  // Check `Host` against DNS rebinding. Browsers always send the name; some health checks do not.
   const hostHeader = request.header('host')?.toLowerCase();
   const name = hostHeader?.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1') ?? 'localhost';
   if (

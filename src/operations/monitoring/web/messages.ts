@@ -19,7 +19,7 @@ export interface LabState {
     readonly acknowledged: number;
     readonly failed: number;
   }[];
-  /** The last times in which writes have failed or waited, with the numbers of the errors by their codes. */
+  /** The latest periods in which writes have failed or waited, with the error counts by code. */
   readonly pauses: readonly {
     readonly startMs: number;
     readonly ms: number;

@@ -27,7 +27,7 @@ const FILES: ReadonlyMap<string, readonly [file: () => string, type: string]> = 
   ['/chart.js', [() => pageFilePath('chart.js'), 'text/javascript']],
 ]);
 
-/** @param showsKeys whether all who get into the site may see keys and arguments */
+/** @param showsKeys whether everyone with access to the site may see keys and arguments */
 export function routesOf(
   { disk, clock, timers }: Pick<Platform, 'disk' | 'clock' | 'timers'>,
   monitor: Monitor,

@@ -67,7 +67,7 @@ function forAllKeys(join: Join): Handler {
   return (job) => new AllKeysCommand(job, (responses) => job.end(joined(job, responses, join))).start();
 }
 
-/** Sums the key counts, using only the last response of each shard. */
+/** Only the last response of each shard counts. */
 function countKeys(job: Job): void {
   new AllKeysCommand(job, (responses) => {
     const last = new Map(responses.map((response) => [response.request.to, response]));
@@ -125,7 +125,7 @@ function info(job: Job): void {
   });
 }
 
-/** Runs a command on every node. That is needed for settings and users, which are not replicated. */
+/** Settings and users are not replicated, so their commands run on every node. */
 function atEveryNode(job: Job): void {
   // If the nodes propagate the command, send it to only one. A second would find the change already made, and reply 0 or an error.
   if (job.routing.context.settings.isPropagatedByNodes?.(job.args) === true)
@@ -230,10 +230,7 @@ function kill(job: Job): void {
   });
 }
 
-/**
- * Human-readable texts are listed separately, each under the address of its master. A master that has nothing to show replies with an
- * error.
- */
+/** Each text is listed under the address of its master. A master that has nothing to show replies with an error. */
 const texts = atAvailableMasters((responses) => {
   const given = responses.filter(({ reply }) => !isErrorReply(reply));
   const failure = responses.find(
@@ -249,7 +246,6 @@ const anySuccess = atAvailableMasters(
   (responses) => (responses.find(({ reply }) => !isErrorReply(reply)) ?? responses[0]).reply,
 );
 
-/** The counts in a reply to WAIT or WAITAOF. */
 function countsIn(reply: Buffer, isAof: boolean): number[] {
   return (isAof ? elementsOf(reply) : [reply]).map(integerIn);
 }

@@ -62,10 +62,7 @@ function followsId(args: readonly string[], at: number): boolean {
   return before > 1 && (isWord(args[before], 'id') || isWord(args[before], 'not-id'));
 }
 
-/**
- * Merges the CLIENT LIST replies. A client of this proxy appears once: with its line from the shard where it is blocked, or else from the
- * one that it used last.
- */
+/** A client of this proxy appears once in CLIENT LIST: with its line from the shard where it is blocked, or else from its last one. */
 function joinLists(responses: ShardResponse[], { routing }: Job): Buffer {
   // The idle time is in whole seconds, so it is often the same at several shards.
   const idleOf = (line = ''): number =>

@@ -99,7 +99,6 @@ export class Job {
     this.request([{ to, args, kind: this.kind, isMovable }], ([response]) => then(response));
   }
 
-  /** Sends the job's own command to several shards. */
   requestEach(
     shards: readonly Shard[],
     isMovable: boolean,

@@ -85,10 +85,7 @@ function maxPlainArgsOf(name: string): number {
   return FIRST_KEY_INDEXES.get(name) === 1 ? ANY_COUNT : NEEDS_INSPECTION;
 }
 
-/**
- * The hot path: the slot of a complete read or write whose first argument is its key; {@link NO_SLOT} if the command needs further
- * inspection.
- */
+/** The hot path: the slot of a complete read or write whose first argument is its key; {@link NO_SLOT} for any other command. */
 export function slotOfPlainCommand(bytes: Buffer, start: number): number {
   if (bytes[start] !== ASTERISK) return NO_SLOT;
   let at = start + 1;

@@ -149,7 +149,7 @@ export class PushForwarder {
     });
   }
 
-  /** Checks the subscriptions after the shard map has changed. */
+  /** Called after the shard map has changed. */
   reconcile(): void {
     const { map, lanes } = this.routing;
     const version = map.version + map.openings;

@@ -83,7 +83,6 @@ export function sum(replies: readonly Buffer[]): Buffer {
   return integer(replies.reduce((total, reply) => total + integerIn(reply), 0));
 }
 
-/** The strings of several arrays, each once. */
 export function union(replies: readonly Buffer[]): Buffer {
   if (replies.length === 1) return replies[0];
   return aggregate([...new BytesSet(replies.flatMap(elementsOf).map(textIn))].map(bulk));

@@ -25,7 +25,7 @@ export function joinLatestSamples(replies: Buffer[]): Buffer {
   );
 }
 
-/** Merges LATENCY HISTORY, keeping the highest sample of each second as a server does. */
+/** Keeps the highest sample of each second, as a server does. */
 export function joinHistories(replies: Buffer[]): Buffer {
   const samples = replies.flatMap(elementsOf).map((sample) => elementsOf(sample).map(integerIn));
   const seconds = [...groupBy(samples, ([time]) => time)].sort(([a], [b]) => a - b);
@@ -42,7 +42,7 @@ export function joinHistograms(replies: Buffer[]): Buffer {
   );
 }
 
-/** Merges latency histograms. Their counts are cumulative, and a server omits the bounds that add nothing. */
+/** The counts of a latency histogram are cumulative, and a server omits the bounds that add nothing. */
 function joinBuckets(histograms: Buffer[]): Buffer {
   const rows = histograms.map((histogram) => pairsOf(histogram).map((pair) => pair.map(integerIn)));
   const bounds = [...new Set(rows.flat().map(([bound]) => bound))].sort((a, b) => a - b);
@@ -73,7 +73,7 @@ export function joinMemoryStatistics(replies: Buffer[]): Buffer {
   });
 }
 
-/** Merges FUNCTION STATS. All masters have the same libraries, so the report of one that is running a function is preferred. */
+/** All masters have the same libraries, so the report of one that is running a function is preferred. */
 export function joinFunctionStatistics(replies: Buffer[]): Buffer {
   return replies.find((reply) => !isNull(elementsOf(reply)[1])) ?? replies[0];
 }

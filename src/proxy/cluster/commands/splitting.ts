@@ -126,7 +126,7 @@ function failureOf(pieces: readonly Piece[], responses: readonly Buffer[], kind:
   );
 }
 
-/** Returns the pieces of the reply; null if an answer has the wrong type or the wrong number of values. */
+/** Returns the pieces of the reply; null if a response has the wrong type or the wrong number of values. */
 function join(name: string, pieces: readonly Piece[], responses: readonly Buffer[]): Buffer[] | null {
   if (name === 'mset') return responses.every((response) => response.equals(OK)) ? [OK] : null;
   const type = name === 'mget' ? ReplyType.Array : ReplyType.Integer;

@@ -201,7 +201,6 @@ export class Transactions {
     if (watch?.lanes.delete(lane) === true) watch.verdict ??= 'changed';
   }
 
-  /** Forgets the open transaction. */
   free(): void {
     if (this.open !== null) releaseAll(this.open.holds);
     this.close();
@@ -218,7 +217,7 @@ export class Transactions {
   }
 }
 
-/** The reply to EXEC. If the server has refused a command to which the proxy replied QUEUED, this reply gives the reason. */
+/** If the server has refused a command to which the proxy replied QUEUED, the reply to EXEC gives the reason. */
 function execReplyOf(
   { awaitingReply }: OpenTransaction,
   replies: readonly Buffer[],

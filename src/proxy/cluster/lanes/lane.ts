@@ -75,7 +75,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   private isFenced = false;
   /** The commands from this number on have not been sent on any link. */
   private sentEnd = 0;
-  /** The node that the present link is meant for. */
+  /** The node that the current link is meant for. */
   private nodeId = '';
   /** The replies to the current subrequest so far, and the first redirection among them. */
   private subrequestReplies: Buffer[] | null = null;
@@ -158,7 +158,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return this.isEmpty ? -1 : (this.parts.at(0)?.number ?? -1);
   }
 
-  /** The parts in flight, oldest first. */
+  /** Oldest first. */
   get partsInFlight(): Part[] {
     return [...new Set(Array.from({ length: this.parts.length }, (_, at) => this.parts.at(at) ?? []).flat())];
   }
@@ -180,7 +180,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return queue.sent === queue.head && !queue.hasSettled;
   }
 
-  /** The server's id of the lane's connection; null if it has none at the moment. */
+  /** The server's id of the lane's connection; null while there is no connection. */
   get serverId(): number | null {
     return this.upstream.activeLink?.link.clientId ?? null;
   }

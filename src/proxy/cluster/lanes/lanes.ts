@@ -18,7 +18,7 @@ export class Lanes {
   choosesCaching = false;
   /** A lane with writes has ended since the last WAIT. */
   hasLostWrites = false;
-  /** The lanes by shard number. */
+  /** Indexed by shard number. */
   private readonly byShard: (Lane | undefined)[] = [];
   /** The acknowledged writes by shard number. They outlive a lane. */
   private readonly writes: (AcknowledgedWrites | undefined)[] = [];
@@ -48,7 +48,7 @@ export class Lanes {
     copyIdentity(state, this.identity);
   }
 
-  /** Stops using a lane. It is closed in {@link work}, because it may be in the middle of a reply now. */
+  /** The lane is closed later, in {@link work}, because it may be in the middle of a reply now. */
   close(lane: Lane): void {
     if (this.find(lane.shard) !== lane) return;
     lane.isClosed = true;

@@ -5,7 +5,7 @@ import type { WatchedServer } from '../../servers/watched-server.js';
 
 /** The facts about a master, valid for one control connection. */
 export class MasterCheck {
-  /** The node's id; null until it has responded. */
+  /** Null until the node has responded. */
   nodeId: string | null = null;
   hasQuorum = true;
   /** Whether the node guards scripts and scans by slot. It is known with the id. */

@@ -12,7 +12,7 @@ export class ShardInfo {
   constructor(private readonly shard: { readonly server: WatchedServer }) {}
 
   /**
-   * Requests INFO. The response is at least as new as this call.
+   * The response is at least as new as this call.
    * @param command its arguments contain no spaces
    */
   request(command: readonly string[], callback: Callback): void {

@@ -130,10 +130,7 @@ export class ShardMap {
       .join('\n');
   }
 
-  /**
-   * Whether the shards keep a message backlog, so that subscribers can get each message from the shard where it was published
-   * (messages/feeds.ts).
-   */
+  /** With a message backlog, subscribers can get each message from the shard where it was published (messages/feeds.ts). */
   get hasMessageBacklog(): boolean {
     const owners = this.shards.filter(({ slotCount }) => slotCount > 0);
     return (
@@ -174,7 +171,7 @@ export class ShardMap {
     for (const shard of this.shards) shard.close();
   }
 
-  /** Asks the masters of these shards for their views. Calls back when all have responded or failed. */
+  /** Calls back when the masters of these shards have all responded with their views, or failed. */
   refresh(shards: readonly Shard[], callback: (reports: SlotReports) => void): void {
     const reports = new Map<Shard, NodeView>();
     let missing = shards.length;
@@ -195,7 +192,7 @@ export class ShardMap {
     for (const seed of this.seeds) this.poll.request(seed);
   }
 
-  /** Asks whether a node is still at its address. Calls back with the reason if it is not. */
+  /** Checks whether a node is still at its address. Calls back with the reason if it is not. */
   confirm({ view, address }: ClusterNode, callback: (problem: string | null) => void): void {
     this.poll.request(address, (response) => {
       if (isError(response)) return callback(reasonOf(response));
@@ -387,10 +384,7 @@ export class ShardMap {
     return true;
   }
 
-  /**
-   * Whether a view is from this map's cluster. One known id proves nothing, because a node keeps its id when it is removed and joins
-   * another cluster.
-   */
+  /** Whether a view is from this map's cluster. One known id proves nothing, because a node keeps its id when it joins another cluster. */
   private isUsable(views: readonly NodeView[]): boolean {
     if (this.version === 0 || this.hasMajorityOfNodes(views)) return true;
     const isSameCluster = this.isLoginExclusive || 2 * this.knownCountIn(views) >= views.length;
@@ -528,7 +522,7 @@ export class ShardMap {
     for (const { isResponsive, info } of this.shards) if (!isResponsive) info.giveUp();
   }
 
-  /** Chooses the shard for subscriptions. It changes only when it must, because messages are lost while subscribers move. */
+  /** The shard for subscriptions changes only when it must, because messages are lost while subscribers move. */
   private chooseMessageShard(): Shard | null {
     const { available, messageShard, owners } = this;
     if (messageShard !== null && available.includes(messageShard)) return messageShard;

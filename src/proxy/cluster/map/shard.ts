@@ -7,10 +7,7 @@ import { WatchedServer, type ServerWatcher } from '../../servers/watched-server.
 import { MasterCheck } from './master-check.js';
 import { ShardInfo } from './shard-info.js';
 
-/**
- * The poll interval is long, because every proxy polls every master. A master's exit or role change closes the connection, and needs no
- * poll.
- */
+/** The interval is long, because every proxy polls every master. A master's exit or role change closes the connection anyway. */
 const POLL_INTERVAL_MS = 250;
 /** A former master is watched this long, so that blocked commands can be interrupted there. */
 const FORMER_MASTER_WATCH_MS = 2000;
@@ -21,13 +18,12 @@ const FIRST_RESPONSE_MS = 500;
 export class Shard implements Route, ServerWatcher {
   readonly isReadOnly = false;
   readonly isHolding = false;
-  /** The ids of the nodes that may become its master. */
+  /** The ids of the nodes that may become the shard's master. */
   readonly members = new Set<string>();
   /** By digest: `loaded` for scripts that need no SCRIPT LOAD here, or the store's script count at the time when the source was unknown. */
   readonly scripts = new Map<string, 'loaded' | number>();
   readonly info: ShardInfo = new ShardInfo(this);
   server: WatchedServer;
-  /** The shard's name in errors and logs. */
   name = 'a shard without slots';
   slotCount = 0;
   /** Counts the map changes in which this shard has lost slots. */
@@ -46,7 +42,6 @@ export class Shard implements Route, ServerWatcher {
   hasLeft = false;
   /** Whether the master guards scripts and scans by slot (`MasterCheck`). Without a master, the last one's value stays. */
   supportsProxyFeatures = false;
-  /** Whether the shard has a master that responds. */
   isResponsive = false;
   /** Whether the shard gets commands that any shard could serve: its master responds, and it has its quorum unless no shard has. */
   isAvailable = false;

@@ -16,7 +16,7 @@ export class SlotOwners<Owner> {
     return this.byBlock[slot >> BLOCK_BITS] ?? this.bySlot[slot];
   }
 
-  /** The owner of the lowest slot among those that fit. */
+  /** The owner of the lowest slot among the owners for which `fits` is true. */
   find(fits: (owner: Owner) => boolean): Owner | null {
     return this.bySlot.find((owner) => owner !== null && fits(owner)) ?? null;
   }

@@ -87,7 +87,6 @@ export class Feed {
     this.first = this.latest = this.alignSubscriptions();
   }
 
-  /** Sends a command that subscribes or unsubscribes. */
   change(args: readonly string[]): void {
     if (!this.lane.isClosed) this.lane.sendCommand(null, commandOf(args, Kind.Subscription));
     this.latest = this.pointAtEnd();
@@ -109,10 +108,7 @@ export class Feed {
     );
   }
 
-  /**
-   * A PING waits behind a blocked command, but messages do not. So the control connection requests a checkpoint notice in the message
-   * stream.
-   */
+  /** A PING waits behind a blocked command, but messages do not. So the control connection requests a checkpoint notice among them. */
   bypassBlockedCommand(mark: string): void {
     const { lane, pendingCheckpoint } = this;
     const { messagePosition } = lane.state;

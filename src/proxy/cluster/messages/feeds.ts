@@ -27,7 +27,7 @@ export class Feeds {
   private readonly messageOrder: MessageOrder;
   private change: Change | null = null;
   private needsReconciliation = false;
-  /** Whether messages still wait for a feed. A shard that is down for long must not hold up the others. */
+  /** A shard that is down for long must not hold up the messages of the others. */
   private readonly isWorthWaiting = (feed: Feed): boolean => {
     const { shard } = feed;
     return (
@@ -49,7 +49,7 @@ export class Feeds {
 
   /**
    * Sends a change of the wanted subscriptions to all shards, and calls back when they have it.
-   * @param done a lane that has it already
+   * @param done a lane that already has the change
    */
   broadcastChange(args: readonly string[], done: Lane | null, then: () => void): void {
     const isFirst = this.feeds.size === 0 && done !== null;
@@ -106,7 +106,7 @@ export class Feeds {
     const subject = subjectOf(message);
     if (subject === null) return messageOrder.add(feed, message);
     const owner = routing.map.owners.of(typeof subject === 'number' ? subject : keySlot(subject));
-    // The source of a move serves the slot until it learns of the end.
+    // The source of a slot move keeps serving the slot until it learns that the move has ended.
     const mayFollowOthers = messagePosition.takeNewRank() || (owner !== null && owner !== feed.shard);
     const others = mayFollowOthers ? [...this.feeds.values()].filter((other) => other !== feed) : [];
     messageOrder.add(feed, message, {

@@ -37,7 +37,6 @@ interface Queue {
 }
 
 export class MessageOrder {
-  /** Counts the messages that have been held. */
   heldCount = 0;
   private readonly queues = new Map<Feed, Queue>();
   private heldBytes = 0;
@@ -50,7 +49,7 @@ export class MessageOrder {
     private readonly replies: ReplyOrder,
   ) {}
 
-  /** Whether one of the first so many held messages still waits. */
+  /** Whether one of the first `count` held messages still waits. */
   holdsAnyOf(count: number): boolean {
     for (const { messages } of this.queues.values()) if (messages.at(0).number < count) return true;
     return false;

@@ -109,7 +109,6 @@ export class Dispatcher {
     while (waiting.length > 0 && this.backoff === null && this.trySend(waiting.at(0))) waiting.shift();
   }
 
-  /** Called when a part has received its replies. */
   onReplied(): void {
     this.inFlight--;
     if (this.window < this.context.knobs.proxyClusterWindow) this.window++;
@@ -186,7 +185,7 @@ export class Dispatcher {
     this.redirected = [];
   }
 
-  /** Avoids a shard for a while. Returns false if all other shards are avoided too. */
+  /** Returns false if all other shards are avoided too. */
   private avoid(shard: Shard): boolean {
     const { nowMs } = this;
     shard.avoidedUntilMs = nowMs + AVOIDED_MS;
@@ -276,7 +275,7 @@ export class Dispatcher {
     return lane?.shard ?? available.at(this.spread % Math.max(1, available.length)) ?? null;
   }
 
-  /** Writes a part to a lane. Returns false if it calls a script that an earlier part may still be loading. */
+  /** Returns false if the part calls a script that an earlier part may still be loading. */
   private write(part: Part, lane: Lane): boolean {
     const { queue } = this;
     const { subrequest, number } = part;

@@ -52,7 +52,7 @@ export class EarlyReplies {
     return true;
   }
 
-  /** The replies that were taken have been written, so their room can be used again. */
+  /** The replies that were taken have been written, so their space can be reused. */
   onFlushed(): void {
     if (this.count === 0) this.usedBytes = 0;
   }

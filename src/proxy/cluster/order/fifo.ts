@@ -10,7 +10,7 @@ export class Fifo<Item> {
     return this.end - this.start;
   }
 
-  /** Returns the item at an index that the caller knows to be valid. */
+  /** The caller must know that the index is valid. */
   at(index: number): Item {
     return this.items[this.start + index] as Item;
   }
@@ -36,7 +36,6 @@ export class Fifo<Item> {
     return item;
   }
 
-  /** Empties the queue. */
   takeAll(): Item[] {
     const items = this.items.slice(this.start, this.end) as Item[];
     this.items = [];

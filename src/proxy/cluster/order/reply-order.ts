@@ -36,10 +36,7 @@ export class ReplyOrder {
   private messageBarrier = -1;
   /** The replies to the commands before this number are written together. */
   private pipelineEnd = 0;
-  /**
-   * The timer for gathering replies. It is not cancelled when its pipeline is answered, because a timer for each pipeline would cost as
-   * much as several commands.
-   */
+  /** Not cancelled when its pipeline is answered, because a timer for each pipeline would cost as much as several commands. */
   private gathering: Timer | null = null;
   private timedEnd = 0;
   private readonly endGathering = (): void => {
@@ -91,10 +88,7 @@ export class ReplyOrder {
     this.messageBarrier = Math.max(this.messageBarrier, number);
   }
 
-  /**
-   * Marks the queued commands as one pipeline, whose replies are written together as one server would. A write costs more than routing
-   * them.
-   */
+  /** The queued commands' replies are written together, as one server would do, because a write costs more than routing them. */
   markPipeline(): void {
     this.pipelineEnd = this.queue.tail;
   }
@@ -144,7 +138,7 @@ export class ReplyOrder {
     return queue.kindOf(queue.head) === Kind.Subscription && !isErrorReply(bytes.subarray(start));
   }
 
-  /** Counts messages, and the pieces of a reply that wait for the others. */
+  /** Counts the bytes of messages, and of the pieces of a reply that wait for the other pieces. */
   count(bytes: number): void {
     this.otherBytes += bytes;
     this.context.memory.usedBytes += bytes;

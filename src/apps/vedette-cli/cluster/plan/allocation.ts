@@ -45,8 +45,7 @@ export function allocate<Node extends Located>(
   const interleaved = interleaveByHost(nodes);
   const masters = interleaved.slice(0, masterCount);
   const [first, ...rest] = interleaved.slice(masterCount);
-  // Rotated by one. If there are as many hosts as masters, this often puts each replica on another host than its
-  // master.
+  // Rotated by one. With as many hosts as masters, this often puts each replica on a different host from its master.
   const available = first === undefined ? [] : [...rest, first];
   const slots = divideSlots(masterCount);
   return {

@@ -8,7 +8,6 @@
 
 export interface OpenSlotFacts<Node> {
   readonly owner: Node;
-  /** The nodes with the slot in state migrating. */
   readonly migrating: readonly Node[];
   /** The nodes with the slot in state importing, and those with keys of the slot that do not own it. */
   readonly importing: readonly Node[];
@@ -102,7 +101,7 @@ export function classifyClaims<Node>(claims: readonly SlotClaim<Node>[]): OpenSl
   };
 }
 
-/** The node with the most keys; the first one if several have the same number. Null for an empty list. */
+/** The first one wins a tie. */
 export function withMostKeys<Node>(claims: readonly SlotClaim<Node>[]): Node | null {
   const [first, ...others] = claims;
   if (first === undefined) return null;

@@ -18,8 +18,7 @@ export async function claimSlot(node: ClusterNode, slot: number, closesSlot = fa
   const replies = [['MULTI'], ...commands, ['EXEC']].map((command) => node.request(command));
   const results = (await Promise.all(replies)).at(-1);
   if (results instanceof ReplyError) throw new NodeReplyError(node.address, results.message);
-  // The errors of DELSLOTS and BUMPEPOCH are ignored: the slot may have no owner, and the epoch may already be the
-  // greatest.
+  // Errors of DELSLOTS and BUMPEPOCH are ignored: the slot may have no owner, and the epoch may already be the greatest.
   const added = Array.isArray(results) ? results[1] : null;
   if (added instanceof ReplyError) throw new NodeReplyError(node.address, added.message);
   node.slots.add(slot);

@@ -8,7 +8,6 @@ import { countHeldKeys } from './held-keys.js';
 import { claimSlot } from './ownership.js';
 import type { RepairContext } from './context.js';
 
-/** A slot without an owner, and the masters that have keys of it. */
 interface UncoveredSlot {
   readonly slot: number;
   /** Ordered by the number of keys, largest first. */

@@ -145,7 +145,6 @@ function withAntiAffinity(
   return roles;
 }
 
-/** Describes a node with its planned role. */
 function describe(node: ClusterNode, roles: Roles): string {
   const role = roles.get(node);
   if (role === undefined) return node.describe();

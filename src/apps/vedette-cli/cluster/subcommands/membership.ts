@@ -106,7 +106,7 @@ async function connectNew(session: ClusterSession, address: NodeAddress): Promis
   }
 }
 
-/** Copies the functions to the new node, because every master must have the same functions. */
+/** Every master must have the same functions. */
 async function copyFunctions({ report }: ClusterSession, from: ClusterNode, to: ClusterNode): Promise<void> {
   report.info('>>> Getting functions from cluster');
   const functions = await from.request('FUNCTION', 'DUMP');

@@ -7,7 +7,6 @@ export interface Subcommand {
   readonly name: string;
   /** The number of arguments; a negative number is a minimum. */
   readonly arity: number;
-  /** The synopsis that `help` prints. */
   readonly synopsis: string;
   /** The options without `--cluster-`, for `help`. */
   readonly options: readonly string[];

@@ -5,7 +5,6 @@ import { toLowerAscii, toUpperAscii } from '../../../../base/resp/ascii.js';
 export interface CommandFact {
   /** Null for a command that is not about data. */
   readonly kind: 'write' | 'read' | null;
-  /** The command's first key; null if it has none. */
   readonly key: string | null;
 }
 
@@ -18,7 +17,6 @@ const KEY_POSITIONS: ReadonlyMap<string, number> = new Map([
 ]);
 const UNCHANGED_AT_ZERO =
   /^(copy|del|p?expire(at)?|hdel|hsetnx|[lr]pushx|lrem|move|m?setnx|persist|pfadd|renamenx|sadd|smove|srem|unlink|xack|xdel|xtrim|zrem\w*)$/;
-/** Running one of these commands a second time does not change the data. */
 const IDEMPOTENT =
   /^(del|flush(all|db)|geoadd|getex|hdel|hm?set(nx)?|lset|m?set(nx)?|p?expire(at)?|persist|pfadd|p?setex|sadd|setbit|setrange|srem|unlink|xack|xdel|xgroup|zadd|zrem(rangeby(score|lex))?)$/;
 const EMPTY_REPLIES = ['$-1\r\n', '*-1\r\n', '_\r\n', '*0\r\n'];
@@ -54,7 +52,6 @@ export class CommandFacts {
   }
 }
 
-/** Whether it does no harm to run this write twice. */
 export function isIdempotent(args: readonly string[]): boolean {
   const name = toLowerAscii(args[0]);
   return IDEMPOTENT.test(name) && !(name === 'zadd' && args.slice(2).some((arg) => /^incr$/i.test(arg)));

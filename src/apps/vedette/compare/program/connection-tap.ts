@@ -41,7 +41,7 @@ interface Pending {
   readonly shard: number | null;
   readonly sentMs: number;
   readonly write: Write | null;
-  /** Whether the request is a subscription, whose reply in RESP3 is a push. */
+  /** In RESP3 the reply to a subscription is a push. */
   readonly isSubscription: boolean;
 }
 

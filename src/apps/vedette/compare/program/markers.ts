@@ -21,7 +21,7 @@ export async function collectMarkers(roles: Roles, { writes, markerKeys }: Traff
   const keyOf = ({ shard, database }: Write): string => `${shard} ${database}`;
   const samples = new Map(writes.filter(({ shard }) => shard !== null).map((write) => [keyOf(write), write]));
   const found = new Map<string, Markers>();
-  // A shard without a master leaves its writes unchecked, which the results say.
+  // The writes of a shard without a master stay unchecked, and are reported as such.
   await Promise.allSettled(
     [...samples].map(async ([place, { shard, database }]) => {
       const key = markerKeys[shard!];
@@ -41,7 +41,6 @@ export async function collectMarkers(roles: Roles, { writes, markerKeys }: Traff
   return (write) => found.get(keyOf(write));
 }
 
-/** Finds the lost and the repeated writes from their markers. Pure. */
 export function checkWrites(
   { writes, unpairedWrites }: Pick<Traffic, 'writes' | 'unpairedWrites'>,
   markersOf: MarkersOf,

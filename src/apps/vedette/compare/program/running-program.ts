@@ -61,10 +61,7 @@ export class RunningProgram {
     );
   }
 
-  /**
-   * The tail of the program's standard output and standard error, for a report: without colors, repeated lines, and the passwords from the
-   * user's files.
-   */
+  /** The tail of standard output and standard error, without colors, repeated lines, and the passwords from the user's files. */
   get output(): string {
     const text = this.secrets.reduce(
       (rest, secret) => rest.replaceAll(secret, '***'),
@@ -86,10 +83,7 @@ export class RunningProgram {
     return this.exited.signal.aborted;
   }
 
-  /**
-   * Stops the program, and resolves when it has exited. A process that has left the session may keep the output open, and is not waited
-   * for.
-   */
+  /** Resolves when the program has exited. It does not wait for a process that has left the session and keeps the output open. */
   async stop(): Promise<void> {
     this.endMs ??= this.platform.clock.monotonicMs();
     for (const signal of ['SIGTERM', 'SIGKILL'] as const) {

@@ -42,7 +42,6 @@ export class Traffic {
   /** Writes on connections whose replies cannot be told apart, such as those of a subscriber in RESP2. */
   unpairedWrites = 0;
   readonly lookUps: MasterLookup[] = [];
-  /** The client libraries that the program uses, by name. */
   readonly libraries = new Map<string, Library>();
   private isStopped = false;
 

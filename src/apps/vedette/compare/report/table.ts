@@ -12,7 +12,6 @@ import {
 } from '../column-statistics.js';
 import { PHASES, type ColumnResults, type Phase } from '../results.js';
 
-/** A row of a table: its label, and a cell for each column. */
 interface TableRow {
   readonly label: string;
   readonly cells: readonly string[];

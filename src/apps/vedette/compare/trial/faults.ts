@@ -12,10 +12,7 @@ import type { Fault } from '../settings.js';
 /** The sides of a partition on which clients can be: with the majority of the members, or on the side that a fault cuts off. */
 export const MAJORITY_SIDE = CLIENTS;
 export const CUT_OFF_SIDE = 'clients-cut-off';
-/**
- * The side of the observer and the proxy in this process. They have a separate address, so that they are not mistaken for the user's
- * program.
- */
+/** The side of this process's observer and proxy. They have their own address, so that they are not mistaken for the user's program. */
 export const HARNESS_SIDE = 'compare';
 
 /** How often a flapping master is cut off. */
@@ -39,7 +36,6 @@ export interface FaultContext {
   readonly platform: Platform;
   /** Supports link faults if {@link needsNetwork} is true for the fault. */
   readonly control: TopologyControl;
-  /** The master that the fault is applied to. */
   readonly master: Member;
   /** The clients that `partition-client` cuts off. */
   readonly strandedClients: readonly Party[];

@@ -2,7 +2,6 @@
 import type { Platform } from '../../../../base/platform/platform.js';
 import { onTerminationSignal } from '../../signals.js';
 
-/** The current trial was interrupted by a signal. */
 export class Interrupted extends Error {
   override readonly name = 'Interrupted';
 

@@ -9,7 +9,6 @@ export interface Observation extends LoadReport {
   readonly fault: Fault;
   readonly operations: readonly Operation[];
   readonly events: readonly TimedEvent[];
-  /** The master that the fault was applied to. */
   readonly faulted: { readonly address: string; readonly shard: number };
   readonly faultMs: number;
   /** The time at which the trial knew of a new master; null if it saw none while the fault lasted. */
@@ -20,7 +19,7 @@ export interface Observation extends LoadReport {
   readonly unanswered: readonly PendingCommand[];
   /** The time at which the servers were back, after a fault that needs no failover; null if they never came back or never went down. */
   readonly restoredMs: number | null;
-  /** The time at which all members ran, agreed and were synchronised again; null: not within the trial. */
+  /** The time at which all members ran, agreed and were in sync again; null if that did not happen during the trial. */
   readonly rejoinedMs: number | null;
   /** The longest time for which the measuring process itself was blocked. */
   readonly stallMs: number;
@@ -28,7 +27,6 @@ export interface Observation extends LoadReport {
   readonly check?: CheckResult;
 }
 
-/** What the clients know at the end of a trial. */
 export interface LoadReport extends Pick<Evidence, 'unchecked'> {
   /** The time at which the clients stopped, or were told to stop. */
   readonly endMs: number;

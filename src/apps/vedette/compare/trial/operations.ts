@@ -40,7 +40,6 @@ export type Outcome =
       readonly error: string;
     };
 
-/** A command that has no reply yet. */
 export interface PendingCommand {
   readonly server: string;
   readonly command: string;

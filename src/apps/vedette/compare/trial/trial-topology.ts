@@ -54,7 +54,6 @@ interface StartedComponents {
 
 export interface TrialTopology extends StartedComponents {
   readonly control: TopologyControl;
-  /** The index of the shard that has a key. */
   shardOf(key: string): number;
   /** The environment variables for a command of the user. @param proxy the proxy address to give to the command */
   variables(master: Member, proxy?: HostAndPort | null): Variables;

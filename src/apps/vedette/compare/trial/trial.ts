@@ -22,7 +22,6 @@ import { activitiesOf, regularWrites, strandedAt, writtenTo, type Operation } fr
 import { serverName, startTrialTopology } from './trial-topology.js';
 import { runUserCheck } from './user-check.js';
 
-/** Time before the fault. */
 export const WARM_UP_MS = 1000;
 /** The fault begins at a random time within this range, because its effect depends on the time since the last ping. */
 export const FAULT_TIME_RANGE_MS = 1000;
@@ -30,7 +29,7 @@ export const FAULT_TIME_RANGE_MS = 1000;
 export const AFTER_FAILOVER_MS = 1000;
 /** The clients continue for this time after they can write again, to show effects of the recovery. */
 export const AFTER_RECOVERY_MS = 1500;
-/** Time after twice the timeout in which an expected failover must happen, if the first election has a winner. */
+/** An expected failover must happen within twice the timeout plus this time, if the first election has a winner. */
 const FAILOVER_LIMIT_MS = 10_000;
 /** A trial also waits for this many additional elections, because votes split easily when one of three sentinels is dead. */
 const REPEATED_ELECTIONS = 3;
@@ -41,7 +40,6 @@ const ROLES_INTERVAL_MS = 500;
 
 export interface Trial {
   readonly observation: Observation;
-  /** The version that the servers report. */
   readonly version: string;
 }
 

@@ -17,7 +17,6 @@ import {
 /** The error codes with which a master reports that it cannot accept writes yet. */
 const NOT_READY = ['CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'NOREPLICAS', 'TRYAGAIN'];
 
-/** @param promotedMs the time of the promotion; null without one */
 export function evidenceOf(seen: Observation, promotedMs: number | null): Evidence {
   const { fault, faulted, repairMs, measuredClients, repeats } = seen;
   const affected = seen.operations.filter(

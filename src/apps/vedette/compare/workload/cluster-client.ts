@@ -112,7 +112,6 @@ export class ClusterClient implements WorkloadClient {
   }
 }
 
-/** The address in `MOVED 3999 127.0.0.1:6381`; null for any other reply. */
 function movedTo(reply: ReplyError): string | null {
   return reply.code === 'MOVED' ? (reply.message.split(' ')[2] ?? null) : null;
 }

@@ -61,7 +61,6 @@ export class Workload {
     private readonly shardOf: (key: string) => number,
   ) {}
 
-  /** Operations without an outcome yet. */
   get pendingCount(): number {
     return this.pending;
   }

@@ -35,12 +35,10 @@ export function set(...items: readonly Uint8Array[]): Buffer {
   return element(TAGS.set, Buffer.concat(items));
 }
 
-/** A structure with this context-specific tag number. */
 export function contextTagged(number: number, ...items: readonly Uint8Array[]): Buffer {
   return element(CONTEXT | CONSTRUCTED | number, Buffer.concat(items));
 }
 
-/** Bytes with this context-specific tag number. */
 export function contextTaggedBytes(number: number, bytes: Uint8Array): Buffer {
   return element(CONTEXT | number, bytes);
 }

@@ -19,7 +19,7 @@ import {
   yes,
 } from './der.js';
 
-/** A certificate with its private key, both as PEM. */
+/** Both parts are in PEM form. */
 export interface KeyedCertificate {
   readonly certificate: string;
   readonly key: string;
@@ -36,7 +36,7 @@ export interface LocalCertificates {
 export interface CertificateOptions {
   readonly validFromMs: number;
   readonly validUntilMs: number;
-  /** Host names and addresses of the server. Default: those of this machine for itself. */
+  /** The host names and addresses of the server. Default: the loopback names and addresses. */
   readonly serverNames?: readonly string[];
 }
 
@@ -129,7 +129,7 @@ function certificateOf(
   return pem('CERTIFICATE', sequence(content, algorithm, bits(signature)));
 }
 
-/** A random serial number, so that no two certificates with the same name share one. */
+/** Random, so that no two certificates with the same name share a serial number. */
 function serialNumber(): Buffer {
   const bytes = randomBytes(SERIAL_BYTES);
   // The number is positive and has no leading zeros.

@@ -14,7 +14,6 @@ const MAX_CONCURRENT_PARTS = 3;
 const QUICK_PART_MS = 4000;
 const EQUAL_PARTS = 9000;
 
-/** The headers for server-side encryption. */
 interface Encryption {
   readonly ServerSideEncryption?: 'AES256' | 'aws:kms';
   readonly SSEKMSKeyId?: string;
@@ -192,7 +191,6 @@ export class S3Storage implements Storage {
     });
   }
 
-  /** Null if the object is absent. */
   private async sizeOf(name: string): Promise<number | null> {
     const input = this.objectOf(name);
     const response = await this.requests

@@ -29,7 +29,6 @@ interface TcpHandle {
 const MAX_SINGLE_WRITE_BYTES = 64 * 1024;
 
 export class TlsConnection extends NodeConnection {
-  /** Whether the handshake has succeeded. */
   isEstablished = false;
   /** Bytes that the system has accepted, although Node's stream still counts them. */
   private acceptedBytes = 0;

@@ -87,7 +87,7 @@ function issuerOf({ issuer }: PeerCertificate): string {
   return nameOf(issuer);
 }
 
-/** The common name, or all parts if there is none. Node's type says that the parts are there, which is not so. */
+/** The common name, or all parts if there is none. Contrary to Node's type, the parts may be missing. */
 function nameOf(name: Partial<PeerCertificate['subject']> | undefined): string {
   const parts = Object.entries(name ?? {});
   const chosen = name?.CN === undefined ? parts : [['CN', name.CN]];

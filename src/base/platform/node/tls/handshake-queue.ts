@@ -31,14 +31,12 @@ interface Entry {
   readonly dropIfClosed: () => boolean;
 }
 
-/** The waiting handshakes of a host. */
 interface Waiting {
   readonly entries: Entry[];
   isNewestNext: boolean;
 }
 
 export class HandshakeQueue {
-  /** Throttles the handshakes that have begun. */
   readonly throttle = new HandshakeThrottle();
   private inProgress = 0;
   /** The waiting handshakes by host. The host whose turn it is comes first. */

@@ -21,7 +21,7 @@ const EXCLUDING: Readonly<Record<TlsProtocol, number>> = {
 };
 
 const contexts = new WeakMap<TlsSettings, SecureContext>();
-/** The contexts in use, by what they were made from. */
+/** The contexts in use, keyed by the digest of their settings. */
 const sameContexts = new Map<string, WeakRef<SecureContext>>();
 
 /** @throws TlsError or Node's error if the settings cannot be used */
@@ -57,7 +57,7 @@ function contextWith(settings: TlsSettings): SecureContext {
   return context;
 }
 
-/** Keys and passwords are among the options, so no more than their digest is kept. */
+/** The options include keys and passwords, so only their digest is kept. */
 function digestOf(settings: TlsSettings): string {
   const { ciphers = null, cipherSuites = null } = settings;
   const options = { ...contextOptions(settings), ciphers: JSON.stringify([ciphers, cipherSuites]) };

@@ -49,7 +49,6 @@ const WRITE_BITS = 0o222;
 const EXECUTE_BITS = 0o111;
 
 export class FileSystem {
-  /** Makes operations fail. */
   readonly faults: DiskFaults;
   readonly writers = new Writers();
   /** The duration of an fsync, and of other operations. May be changed at any time. */
@@ -280,7 +279,6 @@ export class FileSystem {
     content.writeAt(content.sizeBytes, Buffer.from(line, 'latin1'));
   }
 
-  /** Draws the duration of an operation. */
   drawLatencyMs(operation: DiskOperation): number {
     return drawMs(operation === 'sync' ? this.syncLatency : this.latency, this.random);
   }

@@ -29,7 +29,6 @@ interface DiskStep {
   readonly run: () => void;
 }
 
-/** The parts of the process that the disk needs. */
 export interface DiskOwner {
   readonly name: string;
   readonly isAlive: boolean;

@@ -75,7 +75,6 @@ export class ConnectionEnd implements Connection {
     private local: EndAddress,
     private remote: EndAddress,
     readonly isLocalSocket: boolean,
-    /** Whether this end opened the connection. */
     readonly isInitiator: boolean,
   ) {
     this.handler = handler ?? IGNORING_HANDLER;
@@ -186,7 +185,6 @@ export class ConnectionEnd implements Connection {
 
   // The following methods are the kernel's part. Other parts of the network call them.
 
-  /** Joins two ends. */
   link(peer: ConnectionEnd): void {
     this.peer = peer;
     const ends: PipeOwner = {
@@ -360,10 +358,7 @@ export class ConnectionEnd implements Connection {
     this.close(null);
   }
 
-  /**
-   * How far the process's time is ahead of the world's, because the process is busy. Its messages leave that much
-   * later.
-   */
+  /** How far a busy process's time is ahead of the world's. Its messages leave that much later. */
   private get busyMs(): number {
     return this.owner.nowMs - this.owner.world.nowMs;
   }

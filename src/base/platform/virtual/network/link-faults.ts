@@ -3,7 +3,6 @@ import { drawMs, type Duration } from '../duration.js';
 import type { SeededRandom } from '../seeded-random.js';
 import { isNamed, type Party } from './party.js';
 
-/** One name or several. */
 export type Names = string | readonly string[];
 
 interface Partition {

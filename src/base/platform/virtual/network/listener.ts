@@ -17,7 +17,6 @@ export class VirtualListener implements Listener {
     owner.listeners.add(this);
   }
 
-  /** Whether the backlog has room for another connection. */
   get hasRoom(): boolean {
     return this.pending.size < this.backlog;
   }

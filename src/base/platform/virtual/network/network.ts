@@ -35,7 +35,6 @@ export class VirtualNetwork {
   socketBufferBytes: number;
   /** Whether input is delivered in random pieces instead of in one piece. */
   splitChunks = false;
-  /** The time after which a connection attempt fails. */
   connectTimeoutMs = CONNECT_TIMEOUT_MS;
   /** The time after which unacknowledged data breaks its connection. */
   retransmissionLimitMs = RETRANSMISSION_LIMIT_MS;
@@ -134,7 +133,6 @@ export class VirtualNetwork {
     this.links.setLatency(left, right, latency);
   }
 
-  /** The number of open connections between two sides. */
   connectionCount(left: Names, right: Names): number {
     const onLeft = toSet(left);
     const onRight = toSet(right);
@@ -182,7 +180,6 @@ export class VirtualNetwork {
     return null;
   }
 
-  /** Whether a listener on the host already uses the address. */
   isTaken(host: VirtualHost, address: Address): boolean {
     for (const listener of this.listeners) {
       if (listener.owner.host !== host) continue;

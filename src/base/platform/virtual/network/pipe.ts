@@ -17,7 +17,6 @@ export type Segment =
   | { readonly kind: 'reset' };
 
 export interface PipeOwner {
-  /** A segment arrives at the receiver. */
   receive(segment: Segment): void;
   /** The retransmission limit has passed. */
   giveUp(): void;

@@ -27,7 +27,6 @@ const NEAR_ENTRIES = 8;
 const probed = new StreamId();
 
 export class EntryCursor {
-  /** The current entry. */
   readonly id = new StreamId();
   bytes = NO_BYTES;
   start = 0;
@@ -49,7 +48,6 @@ export class EntryCursor {
 
   constructor(private readonly value: Value) {}
 
-  /** The number of entries in the current node. */
   get nodeEntries(): number {
     return wordIn(this.bytes, this.node + Node.Entries);
   }

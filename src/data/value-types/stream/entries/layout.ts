@@ -77,7 +77,6 @@ export function addToWord(bytes: Buffer, at: number, added: number): void {
   setWord(bytes, at, wordIn(bytes, at) + added);
 }
 
-/** The position of the node that ends at a position. */
 export function nodeBefore(bytes: Buffer, end: number): number {
   return end - wordIn(bytes, end - NODE_TRAILER_BYTES);
 }
@@ -123,7 +122,6 @@ export class NewEntry {
     return this;
   }
 
-  /** Writes the entry that was measured. */
   write(bytes: Buffer, start: number, id: StreamId, request: Request, first: number): void {
     const { tag, length } = this;
     let at = writeEntryHead(

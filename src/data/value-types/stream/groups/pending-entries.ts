@@ -30,7 +30,6 @@ const idKey = new Int32Array(ID_WORDS);
 const ownerKey = new Int32Array(1 + ID_WORDS);
 const timeKey = new Int32Array(TIME_WORDS + ID_WORDS);
 
-/** A pending entry that was read. */
 export class PendingEntry {
   readonly id = new StreamId();
   /** 0 for a released entry. */
@@ -139,7 +138,7 @@ export class PendingEntries {
     this.put(id, null, 0, deliveryCount);
   }
 
-  /** Removes an entry. Returns false when it is not pending. */
+  /** Returns false if the entry is not pending. */
   remove(id: StreamId): boolean {
     const { byId } = this;
     if (!byId.seek(keyOf(id))) return false;

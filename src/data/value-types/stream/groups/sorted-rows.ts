@@ -185,7 +185,7 @@ export class SortedRows {
     return page.isShared ? this.replacePage(page.words.length) : page;
   }
 
-  /** Makes room for a row at the position, in the current page or in a new one after it. */
+  /** Makes room for a row at the current position, in the current page or in a new one after it. */
   private makeRoom(page: Page): Page {
     const { pages, pageIndex, at, rowWords } = this;
     const { words, start, end } = page;

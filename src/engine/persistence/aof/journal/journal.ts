@@ -56,7 +56,7 @@ export class Journal {
 
   /**
    * Copies a write, and begins its fsync. All earlier writes must be durable. Returns false if the AOF must be synced instead.
-   * @param position that of the AOF before the write
+   * @param position the position of the AOF before the write
    */
   append(sequence: number, offset: number, position: number, write: PendingWrite): boolean {
     const { knobs, platform } = this.server;

@@ -24,7 +24,6 @@ const LENGTH_AT = 20;
 const PREFIX_CHECKSUM_AT = 24;
 const CHECKSUM_AT = 28;
 
-/** A write to the AOF that is about to be made. */
 export interface PendingWrite {
   readonly length: number;
   /** The checksums of the increment before and after the write. */

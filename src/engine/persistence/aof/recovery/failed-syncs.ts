@@ -25,7 +25,6 @@ export class FailedSyncs {
     private readonly manifestPath: () => string,
   ) {}
 
-  /** @throws the system's error */
   list(): FailedSync[] {
     const { disk, prefix } = this;
     const [directory, stem] = [dirname(prefix), basename(prefix)];

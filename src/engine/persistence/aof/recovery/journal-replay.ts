@@ -28,7 +28,6 @@ const LOSS = ', so the AOF may lack the last synced writes';
 export type JournalState = 'obsolete' | 'missing' | 'mismatch' | 'complete' | 'short' | 'zeroed';
 
 export class JournalReplay {
-  /** The result of {@link compare}. */
   state: JournalState = 'obsolete';
   /** Why the journal may lack writes that the AOF lacks too, or null. Set by {@link compare}. */
   corruption: string | null = null;

@@ -65,7 +65,6 @@ export function checkAny(args: Args, position: number): LuaValue {
   return args[position];
 }
 
-/** Adds functions to a table and returns the table. */
 export function addFunctions(
   table: LuaTable,
   functions: Readonly<Record<string, (args: LuaValue[], machine: Machine) => LuaValue[]>>,

@@ -107,7 +107,6 @@ function* protectedCallWithHandler(args: LuaValue[]): Callback {
   }
 }
 
-/** The Lua value of an error. */
 export function caught(error: unknown): LuaValue {
   if (!(error instanceof LuaError)) throw error;
   return error.value;

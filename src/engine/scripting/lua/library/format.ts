@@ -172,7 +172,6 @@ function upper(text: string): string {
   return text.toUpperCase();
 }
 
-/** Adds a string as a literal of Lua source. */
 function addQuoted(result: StringBuilder, text: string): void {
   result.add('"');
   result.addReplaced(text, /["\\\n\r\0]/g, (character) => QUOTED_CHARACTERS[character] ?? `\\${character}`);

@@ -269,7 +269,6 @@ function matchesClass(code: number, letter: number): boolean {
 
 const SPECIAL = /[\^$*+?.([%-]/;
 
-/** Whether a pattern has no special characters, so that it only matches itself. */
 export function isPlain(pattern: string): boolean {
   return !SPECIAL.test(pattern);
 }

@@ -71,7 +71,7 @@ export class AdviceWriter {
     return [{ ...advice(`${purpose}${refusesConfig(master) ? '.' : ':'}`), setting: name }, step];
   }
 
-  /** @param limitBytes more than the master's present limit */
+  /** @param limitBytes more than the master's current limit */
   raiseMemory(master: Server, limitBytes: number): Step[] {
     const purpose = 'If the machine has enough memory, raise the limit';
     return this.setNow(master, 'maxmemory', megabytes(limitBytes), purpose);
@@ -104,7 +104,7 @@ export class AdviceWriter {
     return [this.manager('inspects', 'check', address)];
   }
 
-  /** Closes open slots, and gives each slot an owner. Every node must answer, because a silent one may have the keys. */
+  /** Closes open slots, and gives each slot an owner. Every node must respond, because a silent one may have the keys. */
   fixSlots({ address }: Peer): Step[] {
     return [this.manager('repairs', 'fix', address)];
   }
@@ -169,10 +169,7 @@ export class AdviceWriter {
     return command('vedette-cli', [...login, '--cluster', ...args], effect, this.cliArgs);
   }
 
-  /**
-   * A command line that starts an instance. Null unless all known instances of this role are Vedette's, because another program would
-   * change the engine.
-   */
+  /** Null unless all known instances of this role are Vedette's, because starting another program would change the engine. */
   private template(role: 'server' | 'sentinel', ...args: readonly (string | number)[]): string | null {
     const known = [...this.readings.byAddress.values()].filter(
       ({ kind, lastResponse }) => lastResponse !== null && (kind === 'sentinel') === (role === 'sentinel'),

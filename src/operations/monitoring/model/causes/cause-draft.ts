@@ -3,7 +3,6 @@ import type { Observation } from '../findings/rule.js';
 import { SEVERITIES, type FindingCode } from '../status.js';
 
 export interface CauseDraft extends Observation {
-  /** The codes of the findings that this cause stands for. */
   readonly codes: readonly FindingCode[];
   /** Whether instances are down, so that the title names them. */
   readonly isAbsence?: boolean;
@@ -24,7 +23,6 @@ export function absorbing(cause: CauseDraft, effects: readonly CauseDraft[]): Ca
   };
 }
 
-/** The addresses that a finding is about. */
 export function concernedBy({ members, concerns = [] }: Observation): readonly string[] {
   return [...members, ...concerns];
 }

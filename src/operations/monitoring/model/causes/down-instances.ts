@@ -27,10 +27,7 @@ export const REPAIR_NAME_SERVER = advice('Fix DNS, or run this command on anothe
 const MORE_SPECIFIC_CODES = ['member-trouble', 'left-over-sentinels', 'unreachable-address'];
 /** Instances that were last heard from within this time count as having failed together. */
 const SAME_EVENT_MS = 10_000;
-/**
- * The window for instances on one host. It is longer because a failover restarts the sentinels' count for its server, but not for its
- * sentinel.
- */
+/** Longer for instances on one host, because a failover restarts the sentinels' count for its server, but not for its sentinel. */
 const SAME_HOST_EVENT_MS = 60_000;
 
 export function absentInstances(context: AssessmentContext): Absence[] {

@@ -126,7 +126,7 @@ function* sharedAnnouncements(context: AssessmentContext): Iterable<Observation>
   }
 }
 
-/** The master answers this program, but no reply of it reaches these sentinels. */
+/** The master responds to this program, but none of its replies reaches these sentinels. */
 function* blindSentinels(context: AssessmentContext): Iterable<Observation> {
   for (const group of sentinelGroups(context)) {
     const { name, master } = group;

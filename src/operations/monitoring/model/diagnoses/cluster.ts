@@ -104,7 +104,7 @@ function* copiedNodeFiles(context: AssessmentContext): Iterable<Observation> {
   }
 }
 
-/** Finds nodes that have lost their nodes.conf. The others drop a node's address when another id responds there. */
+/** A node without its nodes.conf has a new id, and the others drop a node's address when another id responds there. */
 function* lostNodeFiles(context: AssessmentContext): Iterable<Observation> {
   for (const node of nodesIn(context)) {
     if (node.isAlive || (hasAddress(node) && node.problem?.kind !== 'unexpected')) continue;
@@ -138,7 +138,7 @@ function* lostNodeFiles(context: AssessmentContext): Iterable<Observation> {
   }
 }
 
-/** Finds nodes that know no other. Giving all slots to one would create a second cluster. */
+/** Giving all slots to a node that knows no other would create a second cluster. */
 function* isolatedNodes(context: AssessmentContext): Iterable<Observation> {
   const nodes = nodesIn(context);
   for (const node of nodes) {

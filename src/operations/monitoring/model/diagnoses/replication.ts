@@ -32,7 +32,7 @@ const MAX_RETRY_GAP_MS = 5000;
 /** One or two failed logins are a typo. */
 const MIN_REPEATED_LOGINS = 3;
 
-/** Clients use the master's password now, so that is the right one. */
+/** Clients use the master's password now, so the master's is the right one. */
 function* differentPasswords({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const { master, replicas } of groups) {
     const password = settingOf(master, 'requirepass');

@@ -10,7 +10,7 @@ export function sentinelGroups({ groups }: AssessmentContext): JudgedGroup[] {
   return groups.filter((group) => group.electors === 'sentinels' && watchersOf(group).length > 0);
 }
 
-/** The sentinels that answer, and monitor a master of this name. */
+/** The sentinels that respond, and monitor a master of this name. */
 export function watchersOf({ name, voters }: Group): { sentinel: Peer; view: SentinelView }[] {
   return voters.flatMap((sentinel) => {
     const view = viewOf(sentinel, name);

@@ -4,7 +4,7 @@ import type { Peer } from '../topology.js';
 export interface Fact {
   /** A statement, such as `10.0.0.1:6379 accepts writes`. */
   readonly claim: string;
-  /** Whether the claim holds; null if that is unknown. */
+  /** Null if it is unknown whether the claim holds. */
   readonly value: boolean | null;
   /** Where the value comes from, or why it is unknown. */
   readonly source: string;

@@ -196,7 +196,7 @@ function repairDisk(server: Server, adviceWriter: AdviceWriter): Step[] {
   ];
 }
 
-/** A node that does not answer may have the keys of a slot. */
+/** A node that does not respond may have the keys of a slot. */
 function slotSteps({ topology, adviceWriter }: AssessmentContext): Step[] {
   const nodes = allServers(topology);
   return adviceWriter.isManaged || nodes.every(({ response }) => response !== null)

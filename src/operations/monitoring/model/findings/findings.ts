@@ -34,7 +34,6 @@ export const COMMON_RULES: readonly Rule[] = [
 /** The members of `vedette serve` have their own rules for these findings. */
 export const MANUAL_RULES: readonly Rule[] = [differentData, oldReleases];
 
-/** The rules that need no voters. */
 export const STANDALONE_RULES: readonly Rule[] = [
   withoutSentinels,
   ...OUTAGE_RULES,

@@ -77,7 +77,6 @@ export function describeDenial(
 
 function* absentMembers(context: AssessmentContext): Iterable<Observation> {
   const { readings, topology, groups, adviceWriter } = context;
-  // Other findings already report these instances.
   const alreadyReported = new Set(
     groups.flatMap((group) => [group.master, ...leftOverIn(group)].map(({ id, address }) => id || address)),
   );
@@ -222,7 +221,7 @@ function* disagreements({
     if (sentinel.disagreement === null) continue;
     const title = 'A sentinel has another view of the master';
     const own = finding(sentinel, title, [adviceWriter.at(sentinel, 'SENTINEL', 'MASTERS')]);
-    // A sentinel is right to suspect a master that takes no writes.
+    // A sentinel is right to suspect a master that accepts no writes.
     const outages = groups
       .filter(
         ({ verdict, voters }) =>

@@ -18,7 +18,6 @@ export interface AssessmentContext {
 /** A finding as a rule produces it. */
 export interface Observation extends Omit<Finding, 'commands'> {
   readonly commands: readonly Step[];
-  /** The setting that the finding is about. */
   readonly setting?: string;
   /** The finding is only a consequence of others, if each of these references matches one. */
   readonly causedBy?: readonly FindingRef[];

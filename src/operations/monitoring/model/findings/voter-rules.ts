@@ -35,7 +35,7 @@ function* noQuorum(context: AssessmentContext): Iterable<Observation> {
       context.readings.mode === 'sentinel' ? absentSentinels : absentMasters
     )(group, context);
     const isTooSmall = needed > known - Number(context.readings.mode === 'cluster');
-    // A sentinel that has just started does not know the others until they speak.
+    // A sentinel that has just started does not know the others until their first hellos.
     const lack =
       needed > known
         ? `, but only ${known} ${known === 1 ? 'voter is' : 'voters are'} known`

@@ -31,7 +31,7 @@ export class GroupAdviceWriter extends AdviceWriter {
     return processStep(`Restart the member ${name}, which then reconfigures its server.`, 'restart', [name]);
   }
 
-  /** Gives no such advice, because the members decide what a replica follows, and keep the data that this replaces. */
+  /** Gives no advice that discards data, because the members decide what a replica follows, and keep the data that this replaces. */
   override discard(): Step[] {
     return [];
   }

@@ -16,7 +16,7 @@ export function rowsOf(context: GroupContext, instances: readonly InstanceStatus
     const { response = null } = member.components.find((part) => members.kindOf(part) === 'server') ?? {};
     const { overload, view } = member.server ?? {};
     const hasFault = member.state === 'disk fails' || member.state === 'load fails';
-    // An overloaded master may answer its own member late. A replica that is not ready has a greater problem than its load.
+    // An overloaded master may respond late to its own member. A replica that is not ready has a greater problem than its load.
     const isServing = member.state === 'ready' || (member.state === 'not ready' && server?.role === 'master');
     const isOverloaded = isServing && overload !== undefined;
     const differ =

@@ -35,7 +35,7 @@ export interface GroupServer {
   readonly member: MemberName;
   /** The server's shard; absent without `--shards`, and for a spare. */
   readonly shard?: NamedShard;
-  /** The member's report; absent if it does not respond. */
+  /** Absent if the member does not respond. */
   readonly report?: Report;
   readonly server?: ServerReport;
   readonly conditions: readonly MemberCondition[];
@@ -48,7 +48,7 @@ export class ReportedGroup {
   /** The members that run with a different member list. */
   readonly outliers: readonly Report[];
   readonly names: readonly MemberName[];
-  /** The group view; null before the group has formed, and if no member responds. */
+  /** Null before the group has formed, and if no member responds. */
   readonly view: GroupView | null;
   readonly layout: ShardedLayout | null;
   readonly servers: readonly GroupServer[];

@@ -39,7 +39,7 @@ export function topologyOf(group: ReportedGroup, readings: Readings): Topology {
   return { ...rest, groups: groups.map((each) => withSilenceLimit(each, group)) };
 }
 
-/** Gives each instance the name of its member. One that appears several times in the topology stays one object. */
+/** An instance that appears several times in the topology stays one object. */
 function withMemberNames(topology: Topology, group: ReportedGroup): Topology {
   const renamed = new Map<Peer, Peer>();
   const named = <Instance extends Peer>(instance: Instance, name: string): Instance => {

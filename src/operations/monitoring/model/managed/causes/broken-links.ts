@@ -1,4 +1,4 @@
-/** The cause when members answer this program, but not each other. Pure. */
+/** The cause when members respond to this program, but not to each other. Pure. */
 import type { MemberName } from '../../../../../member/model/member-list.js';
 import { enumerated } from '../../../../../base/text/format.js';
 import { advice } from '../../advice/step.js';

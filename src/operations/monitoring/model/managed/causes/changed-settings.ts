@@ -7,7 +7,7 @@ import { sanitized } from '../admin-command-steps.js';
 import { isActive } from '../../../../../member/model/known-members.js';
 import type { GroupContext } from '../members.js';
 
-/** The settings that are unsafe to revert. The reports lack the former value, so reverting could evict keys. */
+/** The reports lack the former value of these settings, so reverting them could evict keys. */
 const UNSAFE_TO_REVERT = ['maxmemory', 'maxmemory-policy', 'repl-backlog-size'];
 
 /** @param causes the most severe first */

@@ -19,7 +19,6 @@ import { remark } from '../conditions.js';
 import type { GroupServer } from '../reported-group.js';
 import { refusalOf, REPLACE } from './down-members.js';
 
-/** The findings that follow from the outage of a group. */
 export const OUTAGE_FINDINGS: readonly FindingCode[] = [
   ...(['no-answer', 'master-down', 'no-successor', 'no-quorum', 'unchecked'] as const),
   ...(['broken-replication', 'disagreement', 'member-down'] as const),
@@ -154,7 +153,7 @@ function withLoss(causes: readonly CauseDraft[], shardLoss: ShardLoss, context: 
       (name) => peers.includes(name) || (shardLoss.shard === undefined && former.includes(name)),
     );
   const own = causes.filter(isSameShard);
-  // When all members answer, an absent node is that of a lost disk, which nobody can start.
+  // When all members respond, an absent node is that of a lost disk, which nobody can start.
   const absent = members.absent.filter(({ state }) => state !== 'unlisted' || silent.length > 0);
   const isAbsent = (name: string): boolean => absent.some((member) => member.name === name);
   const absences = own.filter((cause) => cause.isAbsence === true && namesIn(cause).some(isAbsent));
@@ -240,7 +239,7 @@ function lastResortOf(
     const text = `${condition} start ${fresh}, and check again (docs/troubleshooting.md has the steps). ${price}`;
     return [reason, processStep(text, 'start-empty', names, 'discards')];
   }
-  // A forced master takes no writes before most members run.
+  // A forced master accepts no writes until a majority of the members runs.
   const lacksMajority = !lacksMasters && 2 * absent.length >= new Set(peers).size;
   const text = `${condition}${lacksMajority ? ` start ${fresh}, and` : ''} continue${ofShard === undefined ? '' : ` ${ofShard}`} with the data of ${group.nameOf(loss.best)}:`;
   return [

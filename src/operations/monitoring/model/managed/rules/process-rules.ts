@@ -130,7 +130,7 @@ const silentPorts: GroupRule = function* ({ topology: { ports = [] }, adviceWrit
   }
 };
 
-/** Finds members whose process hangs. Their servers still take part in a failover, so no other rule notices them. */
+/** The servers of a hanging member still take part in a failover, so no other rule notices the hang. */
 const hangingMembers: GroupRule = function* ({ members: { hanging }, group, readings }) {
   if (hanging.length === 0) return;
   const processes = processNames(hanging);
