@@ -1,4 +1,4 @@
-/** Gives a test file the empty server of its worker (src/apps/embedding/worker-server.ts). */
+/** Gives a test file the empty server of its worker (src/apps/embedding/test-worker-server.ts). */
 'use strict';
 const Module = require('node:module');
 const { join } = require('node:path');
@@ -12,8 +12,8 @@ exports.prepareTestFile = async function prepareTestFile() {
   // own global object, and Node loads its code.
   const worker = runInThisContext('globalThis');
   if (worker[SERVER] === undefined) {
-    const { WorkerServer } = new Module(__filename).require(LIBRARY);
-    Object.defineProperty(worker, SERVER, { value: new WorkerServer() });
+    const { TestWorkerServer } = new Module(__filename).require(LIBRARY);
+    Object.defineProperty(worker, SERVER, { value: new TestWorkerServer() });
   }
   process.env.REDIS_URL = await worker[SERVER].prepare(globalThis);
 };

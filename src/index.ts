@@ -1,6 +1,6 @@
 /** The public interface of the package. */
 export * from './client/index.js';
-export { startCluster, startSentinelTopology, startServer } from './apps/embedding/start.js';
+export { startCluster, startSentinelTopology, startServer } from './apps/embedding/start-topology.js';
 export {
   startProxy,
   type ClusterProxyOptions,
@@ -23,7 +23,7 @@ export type { ProxyAddress } from './apps/embedding/proxy-address.js';
 export type { StartedServer } from './apps/embedding/started-server.js';
 export type { TopologyMember } from './apps/embedding/topology-member.js';
 export type { Fault, TimelineEntry } from './apps/topologies/control/timeline.js';
-export type * from './apps/embedding/connection-details.js';
+export type * from './apps/embedding/client-library-options.js';
 export type { FailoverEvent } from './failover/events.js';
 export { LabError, type LabErrorCode } from './apps/topologies/errors.js';
 export type { TlsCertificates } from './apps/topologies/topology-tls.js';

@@ -14,7 +14,7 @@ import { dist, write } from './dist.mjs';
 
 const PACKAGE = join(dist, 'index.js');
 const CLIENT = join(dist, 'client', 'index.js');
-const WORKER_SERVER = join(dist, 'apps', 'embedding', 'worker-server.js');
+const WORKER_SERVER = join(dist, 'apps', 'embedding', 'test-worker-server.js');
 const ENTRY = '\0entry';
 const BUILTIN = '\0builtin:';
 
@@ -108,7 +108,7 @@ const withoutRequire = {
   name: 'without-require',
   resolveId: (id, _importer, { kind }) => (kind === 'require-call' && isBuiltin(id) ? BUILTIN + id : null),
   load(id) {
-    if (id === join(dist, 'base', 'platform', 'node', 'tls', 'library.js')) {
+    if (id === join(dist, 'base', 'platform', 'node', 'tls', 'lazy-tls-module.js')) {
       return "import * as tls from 'node:tls';\nexport const tlsLibrary = () => tls;";
     }
     if (!id.startsWith(BUILTIN)) return null;

@@ -3,7 +3,7 @@
  * of {@link MasterDiscovery}, for several masters.
  *
  * Guarantees:
- * - Each round asks three nodes, and looks beyond a minority (cluster-round.ts). If two nodes claim a slot, the claim with the greater configuration
+ * - Each round asks three nodes, and looks beyond a minority (cluster-discovery-round.ts). If two nodes claim a slot, the claim with the greater configuration
  *   epoch wins, so a node with an outdated view cannot redirect clients.
  * - Subscriptions at two nodes start a round as soon as these nodes know of a failover.
  * - The `master` event follows only after the master has confirmed its role with ROLE. One connection to each master
@@ -29,7 +29,7 @@ import {
   type DiscoveryOptions,
 } from './discovery.js';
 import { ClientError } from './errors.js';
-import { ClusterRound } from './cluster-round.js';
+import { ClusterDiscoveryRound } from './cluster-discovery-round.js';
 import { FailoverSubscriptions } from './failover-subscriptions.js';
 import type { MasterWatch } from './master-watch.js';
 import { NodeList } from './node-list.js';
@@ -40,9 +40,9 @@ import {
   text,
   type OptionReaders,
   type WithAddressList,
-} from './options.js';
-import { QueryPool } from './query-pool.js';
-import { minorityWaitMs } from './round-timeouts.js';
+} from './option-validation.js';
+import { QueryConnectionPool } from './query-connection-pool.js';
+import { minorityWaitMs } from './discovery-round-timeouts.js';
 import { SlotMap, slotsText, type SlotOwner } from './slot-map.js';
 import { withTls } from './tls-options.js';
 
@@ -86,7 +86,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   /** Whether a round has ended with a response. Until then the map may be that of a stale node. */
   private hasMap = false;
   private readonly list: NodeList;
-  private readonly queries: QueryPool<ClusterQuery>;
+  private readonly queries: QueryConnectionPool<ClusterQuery>;
   private readonly subscriptions: FailoverSubscriptions;
   /** The watched masters by node id. */
   private readonly watched = new Map<string, Watched>();
@@ -114,7 +114,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     this.timeoutMs = timeoutMs;
     this.timers = platform.timers;
     this.list = new NodeList(options.nodes);
-    this.queries = new QueryPool(
+    this.queries = new QueryConnectionPool(
       (address) => new ClusterQuery(platform, address, credentials, minorityWaitMs(timeoutMs)),
     );
     this.subscriptions = new FailoverSubscriptions({
@@ -213,11 +213,11 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     this.restartRound();
   }
 
-  protected override newRound(): ClusterRound {
+  protected override newRound(): ClusterDiscoveryRound {
     const first = this.preferredNodes;
     this.preferredNodes = [];
     const others = this.list.inOrder().filter((node) => !first.some((hint) => sameAddress(hint, node)));
-    return new ClusterRound({
+    return new ClusterDiscoveryRound({
       nodes: [...first, ...others],
       timers: this.timers,
       timeoutMs: this.timeoutMs,

@@ -1,7 +1,7 @@
 /** The login of a connection. Its password may change while the program runs. */
 import { bytesFromText } from '../base/resp/ascii.js';
 import { OBSERVER_NAME } from '../base/resp/well-known-names.js';
-import type { OptionReader } from './options.js';
+import type { OptionReader } from './option-validation.js';
 
 /** Text, or a function that returns the current password. The function is called for each new connection. */
 export type Password = string | (() => string | undefined);

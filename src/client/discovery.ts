@@ -10,16 +10,16 @@
 import { EventEmitter } from 'eventemitter3';
 import type { Timer } from '../base/platform/platform.js';
 import { addressTranslation, formatAddress, type AddressMap, type HostAndPort } from './address.js';
-import { FailureFilter } from './failure-filter.js';
+import { RepeatedFailureFilter } from './repeated-failure-filter.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';
 import { namedLogin, type Credentials } from './credentials.js';
 import { ClientError, reasonOf, stoppedError } from './errors.js';
 import { checkMaster } from './master-check.js';
 import type { Reply } from './reply.js';
 import { MasterWatch, type LivenessPing } from './master-watch.js';
-import { milliseconds, type OptionReaders, text, booleanValue } from './options.js';
+import { milliseconds, type OptionReaders, text, booleanValue } from './option-validation.js';
 import { tls, type TlsOptions } from './tls-options.js';
-import { Waiters } from './waiters.js';
+import { ResultWaiters } from './result-waiters.js';
 
 /** The options of both discoveries. Names and passwords are text and are sent as UTF-8. */
 export interface DiscoveryOptions {
@@ -135,11 +135,11 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
   protected readonly retryDelayMs: number;
   protected readonly toReachable: (announced: HostAndPort) => HostAndPort;
   /** The callers that wait for the end of the current round. */
-  protected readonly waiters = new Waiters<Answer>();
+  protected readonly waiters = new ResultWaiters<Answer>();
 
   /** Connections returned by `connect`, to be closed when their master must not be used any more. */
   private readonly issuedConnections = new Map<ClientConnection, Master>();
-  private readonly failureFilter = new FailureFilter();
+  private readonly failureFilter = new RepeatedFailureFilter();
   private readonly livenessPing: LivenessPing | undefined;
   private readonly masterTimeoutMs: number;
   private state: 'idle' | 'watching' | 'stopped' = 'idle';

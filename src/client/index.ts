@@ -8,6 +8,6 @@ export { DiscoveryError } from './discovery.js';
 export type { DiscoveryEvents, Refusal, ResolvedMaster, DiscoveryOptions } from './discovery.js';
 export { MasterDiscovery, type MasterDiscoveryOptions } from './master-discovery.js';
 export type { LivenessPing } from './master-watch.js';
-export type { AddressList } from './options.js';
+export type { AddressList } from './option-validation.js';
 export { ReplyError, type Reply } from './reply.js';
 export type { PemText, TlsOptions } from './tls-options.js';

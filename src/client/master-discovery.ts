@@ -5,10 +5,10 @@
  * - Subscriptions to two sentinels and periodic queries are always active, so neither a dead sentinel nor a lost message hides a failover.
  * - After every loss of the master's connection the sentinels are queried again. The client never just reconnects to the old address.
  * - Configured sentinels stay in the list forever. Discovered ones are added.
- * - Each round queries all sentinels, so neither their order nor their speed decides (sentinel-round.ts).
+ * - Each round queries all sentinels, so neither their order nor their speed decides (sentinel-discovery-round.ts).
  * - A response with an older configuration epoch is refused, so a sentinel with an outdated view cannot redirect clients. A majority of
  *   sentinels that were set up from scratch is followed.
- * - A discovered sentinel cannot make the client send its password to an unknown server (confirmed-servers.ts), and does not get that
+ * - A discovered sentinel cannot make the client send its password to an unknown server (trusted-servers.ts), and does not get that
  *   password itself unless the configured sentinels need it (sentinel-logins.ts).
  * - A newer response ends the use of the old master immediately, before the new master is verified.
  */
@@ -16,7 +16,7 @@ import type { Timers } from '../base/platform/platform.js';
 import { bytesFromText } from '../base/resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';
-import { ConfirmedServers } from './confirmed-servers.js';
+import { TrustedServers } from './trusted-servers.js';
 import { credentialsFromText, passwordOption, type Password, type Credentials } from './credentials.js';
 import { platformAndOptions, type DiscoveryArguments } from './discovery-arguments.js';
 import {
@@ -29,7 +29,7 @@ import {
 import { ClientError } from './errors.js';
 import { FailoverSubscriptions, masterInHint } from './failover-subscriptions.js';
 import type { MasterWatch } from './master-watch.js';
-import { NewestConfiguration } from './newest-configuration.js';
+import { ConfigEpochFilter } from './config-epoch-filter.js';
 import {
   addresses,
   milliseconds,
@@ -37,11 +37,11 @@ import {
   text,
   type OptionReaders,
   type WithAddressList,
-} from './options.js';
-import { QueryPool } from './query-pool.js';
+} from './option-validation.js';
+import { QueryConnectionPool } from './query-connection-pool.js';
 import type { Reply } from './reply.js';
-import { minorityWaitMs } from './round-timeouts.js';
-import { SentinelRound, type RoundOutcome } from './sentinel-round.js';
+import { minorityWaitMs } from './discovery-round-timeouts.js';
+import { SentinelDiscoveryRound, type RoundOutcome } from './sentinel-discovery-round.js';
 import { SentinelList } from './sentinel-list.js';
 import { SentinelLogins } from './sentinel-logins.js';
 import { SentinelQuery } from './sentinel-query.js';
@@ -81,7 +81,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   private readonly timers: Timers;
   private readonly timeoutMs: number;
   private readonly list: SentinelList;
-  private readonly queries: QueryPool<SentinelQuery>;
+  private readonly queries: QueryConnectionPool<SentinelQuery>;
   private readonly subscriptions: FailoverSubscriptions;
   /** The master's name as bytes, as in the sentinels' replies. */
   private readonly masterName: string;
@@ -89,9 +89,9 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   private current: { readonly master: ResolvedMaster; readonly watch: MasterWatch } | null = null;
   /** The last verified master, even if it was lost since. */
   private lastMaster: ResolvedMaster | null = null;
-  private readonly newest: NewestConfiguration;
+  private readonly newest: ConfigEpochFilter;
   /** The servers that may get the password; null if there is no password for the servers. */
-  private readonly confirmed: ConfirmedServers | null;
+  private readonly confirmed: TrustedServers | null;
   /** The master in the hint that has started the current round, and the last sentinel that has repeated that hint. */
   private hint: { readonly master: HostAndPort; repeatedBy: HostAndPort | null } | null = null;
 
@@ -126,10 +126,10 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     this.timers = machine.timers;
     const network = machine.sentinelNetwork ?? machine.network;
     const platform = withTls({ timers: machine.timers, network }, options.sentinelTls ?? options.tls);
-    this.newest = new NewestConfiguration(machine.timers);
+    this.newest = new ConfigEpochFilter(machine.timers);
     this.list = new SentinelList(options.sentinels, machine.ignoresSentinelPeers);
-    this.confirmed = options.masterPassword === undefined ? null : new ConfirmedServers();
-    this.queries = new QueryPool(
+    this.confirmed = options.masterPassword === undefined ? null : new TrustedServers();
+    this.queries = new QueryConnectionPool(
       (address) => new SentinelQuery(platform, address, credentialsAt(address), minorityWaitMs(timeoutMs)),
     );
     this.subscriptions = new FailoverSubscriptions({
@@ -180,9 +180,9 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
 
   // Rounds of queries
 
-  protected override newRound(): SentinelRound {
+  protected override newRound(): SentinelDiscoveryRound {
     this.hint = null;
-    const round: SentinelRound = new SentinelRound(
+    const round: SentinelDiscoveryRound = new SentinelDiscoveryRound(
       {
         timers: this.timers,
         timeoutMs: this.timeoutMs,

@@ -5,7 +5,7 @@
 import type { Address, ConnectionHandler, Network } from '../base/platform/platform.js';
 import { TlsError } from '../base/platform/tls.js';
 import type { ClientPlatform } from './connection.js';
-import { ExplainingHandler, withConnect } from './close-diagnosis.js';
+import { ExplainingHandler, withConnect } from './connection-close-diagnosis.js';
 import { speaksProtocol } from './tls-detection.js';
 
 export function plainNetwork(machine: ClientPlatform): Network {

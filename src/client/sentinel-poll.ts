@@ -3,11 +3,11 @@
  * stale side of a partition sees the newer ones as down, so those are queried too.
  *
  * Anybody may listen at a peer's address, so the response of a discovered sentinel is admitted only if it has the id that was reported for
- * it, and names a confirmed server (confirmed-servers.ts).
+ * it, and names a confirmed server (trusted-servers.ts).
  */
 import { majorityOf } from '../failover/vote-count.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
-import type { ConfirmedServers } from './confirmed-servers.js';
+import type { TrustedServers } from './trusted-servers.js';
 import type { Refusal } from './discovery.js';
 import { ClientError } from './errors.js';
 import type { ListedSentinel, SentinelList } from './sentinel-list.js';
@@ -18,7 +18,7 @@ export interface SentinelPollContext {
   readonly masterName: string;
   readonly list: SentinelList;
   /** The servers that may be contacted; null if any may. */
-  readonly confirmed: ConfirmedServers | null;
+  readonly confirmed: TrustedServers | null;
   queryOf(sentinel: ListedSentinel): SentinelQuery;
   readonly toReachable: (announced: HostAndPort) => HostAndPort;
 }

@@ -9,7 +9,7 @@ import {
 } from '../base/platform/tls.js';
 import { plainNetwork } from './plain-network.js';
 import { tlsNetwork, type TlsAdvice } from './tls-network.js';
-import { watchFiles, type ChangeLog } from './watched-files.js';
+import { watchFiles, type ChangeLog } from './credential-file-watcher.js';
 
 export interface TlsFiles {
   readonly caFile?: string;

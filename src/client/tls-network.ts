@@ -3,7 +3,7 @@ import type { Address, ConnectionHandler, Network, Timer } from '../base/platfor
 import { TlsError, type TlsClientSettings, type TlsProblem } from '../base/platform/tls.js';
 import { formatAddress } from './address.js';
 import type { ClientPlatform } from './connection.js';
-import { ExplainingHandler, withConnect } from './close-diagnosis.js';
+import { ExplainingHandler, withConnect } from './connection-close-diagnosis.js';
 import { speaksProtocol } from './tls-detection.js';
 
 /** Advice for each kind of TLS error, phrased for the command line or for the options. */

@@ -2,7 +2,13 @@
 import { types } from 'node:util';
 import type { TlsClientSettings, TlsProtocol, TlsServerSettings } from '../base/platform/tls.js';
 import type { ClientPlatform } from './connection.js';
-import { readOptions, text, booleanValue, type OptionReader, type OptionReaders } from './options.js';
+import {
+  readOptions,
+  text,
+  booleanValue,
+  type OptionReader,
+  type OptionReaders,
+} from './option-validation.js';
 import { tlsNetwork, type TlsAdvice } from './tls-network.js';
 
 /** The content of a file in PEM form, not its path. */

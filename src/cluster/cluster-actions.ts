@@ -5,14 +5,14 @@
 import type { Payload } from '../base/resp/pubsub-payload.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { FailoverHistory } from '../failover/failover-history.js';
-import type { CommitWaiter } from './commit-waiter.js';
+import type { SlotMoveCommitWaiter } from './slot-move-commit-waiter.js';
 import type { SlotMoveRecords } from './slot-move-records.js';
 import type { OpenSlots } from './open-slots/open-slots.js';
 import type { KnownNode } from './view/node.js';
 import type { SlotMigrations } from './slot-migration/slot-migrations.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { Slot } from './view/slots.js';
-import type { SlotDisputes } from './shard-elections/slot-disputes.js';
+import type { SlotClaimConflicts } from './shard-elections/slot-claim-conflicts.js';
 
 export type ManualFailoverKind = 'coordinated' | 'force' | 'takeover';
 
@@ -75,8 +75,8 @@ export interface ClusterActions {
 
   readonly records: SlotMoveRecords;
   readonly openSlots: OpenSlots;
-  readonly confirmation: CommitWaiter;
-  readonly disputes: SlotDisputes;
+  readonly confirmation: SlotMoveCommitWaiter;
+  readonly disputes: SlotClaimConflicts;
   /** Atomic slot migration: moves entire slots with their keys. */
   readonly slotMigrations: SlotMigrations;
 

@@ -9,13 +9,13 @@ import type { Connection } from '../base/platform/platform.js';
 import { SteadyClock } from '../base/platform/steady-clock.js';
 import type { Persistence } from '../engine/persistence/persistence.js';
 import type { Replication } from '../replication/replication.js';
-import { BeforeRepliesRank } from '../engine/server/before-replies.js';
+import { BeforeRepliesRank } from '../engine/server/pre-reply-hooks.js';
 import type { Server } from '../engine/server/server.js';
 import { Bus, type BusHandler } from './bus/bus.js';
 import type { BusLink } from './bus/link.js';
 import { BusListeners } from './bus/bus-listeners.js';
 import type { ClusterActions } from './cluster-actions.js';
-import type { FailoverEventPublisher } from './events.js';
+import type { FailoverEventPublisher } from './failover-event-publisher.js';
 import type { DatasetLineage } from './dataset-lineage.js';
 import { NodeContext } from './node-context.js';
 import { createNodeComponents, type NodeComponents } from './node-components.js';
@@ -24,7 +24,7 @@ import { ANNOUNCE_DIRECTIVES, type OpenedNodesFile } from './nodes-file/open-nod
 import { NodesLock } from './nodes-file/lock.js';
 import { NodesStore } from './nodes-file/store.js';
 import { ReplicaMigration } from './replica-migration.js';
-import type { ForcedSlots } from './shard-elections/forced-slots.js';
+import type { ForcedSlotAssignment } from './shard-elections/forced-slot-assignment.js';
 import type { KnownNode } from './view/node.js';
 import { slotOwnerAtShutdown } from './shutdown-options.js';
 import type { ClusterView } from './view/cluster-view.js';
@@ -125,7 +125,7 @@ export class Cluster implements BusHandler {
     return this.components.actions;
   }
 
-  get forcedSlots(): ForcedSlots {
+  get forcedSlots(): ForcedSlotAssignment {
     return this.components.forcedSlots;
   }
 

@@ -1,14 +1,14 @@
 /**
  * `cluster-down-when-refused`: detects dead master processes before the node timeout. The evidence is refused bus connections, plus the
- * replicas' reports that they have lost their master. The rules are in failover/early-suspicion.ts.
+ * replicas' reports that they have lost their master. The rules are in failover/early-failure-detection.ts.
  *
  * Only masters run this, because only their suspicions count. Replicas learn the result from the FAIL message.
  */
-import { EarlySuspicion } from '../failover/early-suspicion.js';
-import { toNodeId } from '../failover/identity.js';
+import { EarlyFailureDetection } from '../failover/early-failure-detection.js';
+import { toNodeId } from '../failover/node-ids.js';
 import { RefusedConnections } from '../failover/refused-connections.js';
 import { minOf } from '../base/platform/arrays.js';
-import { peerReference, type FailoverEventPublisher } from './events.js';
+import { peerReference, type FailoverEventPublisher } from './failover-event-publisher.js';
 import { ReplicaLinkProbe, type LinkProbeDependencies } from './replica-link-probe.js';
 import type { KnownNode } from './view/node.js';
 
@@ -26,7 +26,7 @@ export class DeadMasterDetector {
   private readonly evidence = new WeakMap<KnownNode, RefusedConnections>();
   private readonly investigations = new Map<KnownNode, Investigation>();
   /** The early-suspicion state of each shard, by shard id. */
-  private readonly rules = new Map<string, EarlySuspicion>();
+  private readonly rules = new Map<string, EarlyFailureDetection>();
 
   constructor(private readonly dependencies: DeadMasterDetectorDependencies) {
     dependencies.events.on('failover', (event) => {
@@ -109,8 +109,8 @@ export class DeadMasterDetector {
       });
   }
 
-  private ruleOf({ shardId }: KnownNode): EarlySuspicion {
-    const rule = this.rules.get(shardId) ?? new EarlySuspicion();
+  private ruleOf({ shardId }: KnownNode): EarlyFailureDetection {
+    const rule = this.rules.get(shardId) ?? new EarlyFailureDetection();
     this.rules.set(shardId, rule);
     return rule;
   }

@@ -1,22 +1,22 @@
 /** This replica's current attempt to be elected, and the reason why it has not started or not won an election. */
-import type { Candidacy } from '../failover/candidacy.js';
+import type { Candidacy } from '../failover/cluster-candidacy.js';
 import type { HoldReason } from '../failover/events.js';
-import { FastCandidacy } from '../failover/fast-candidacy.js';
-import { StandardCandidacy } from '../failover/standard-candidacy.js';
+import { FastClusterCandidacy } from '../failover/fast-cluster-candidacy.js';
+import { StandardClusterCandidacy } from '../failover/standard-cluster-candidacy.js';
 import type { Randomness } from '../base/platform/platform.js';
-import { describeHold } from './events.js';
+import { describeHold } from './failover-event-publisher.js';
 
 export class ElectionAttempt {
-  private readonly standard: StandardCandidacy;
-  private readonly fast: FastCandidacy;
+  private readonly standard: StandardClusterCandidacy;
+  private readonly fast: FastClusterCandidacy;
   private current: Candidacy;
   private blocker: HoldReason | null = null;
   private publishedKind: string | null = null;
 
   constructor(random: Randomness) {
     const draw = (bound: number): number => random.integer(bound);
-    this.standard = new StandardCandidacy(draw);
-    this.fast = new FastCandidacy(draw);
+    this.standard = new StandardClusterCandidacy(draw);
+    this.fast = new FastClusterCandidacy(draw);
     this.current = this.standard;
   }
 

@@ -5,7 +5,7 @@
 import { NO_EPOCH, type Epoch } from '../failover/epoch.js';
 import { rankByOffset } from '../failover/replica-ranking.js';
 import type { DatasetLineage } from './dataset-lineage.js';
-import type { Messenger } from './messenger.js';
+import type { BusMessageSender } from './bus-message-sender.js';
 import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';
 
@@ -29,7 +29,7 @@ export class ElectionRanking {
 
   constructor(
     private readonly context: NodeContext,
-    private readonly messenger: Messenger,
+    private readonly messenger: BusMessageSender,
     private readonly lineage: DatasetLineage,
   ) {}
 

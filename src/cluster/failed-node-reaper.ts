@@ -4,7 +4,7 @@
  * Only nodes without slots are forgotten. They have no vote, so the majority stays the same. A master with slots is kept, because no other
  * node has its slots.
  */
-import { peerAndMaster, type FailoverEventPublisher } from './events.js';
+import { peerAndMaster, type FailoverEventPublisher } from './failover-event-publisher.js';
 import type { Membership } from './membership.js';
 import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';

@@ -8,12 +8,17 @@
 import { FailureAgreement, FailureReports } from '../failover/failure-agreement.js';
 import type { Randomness } from '../base/platform/platform.js';
 import { isConnectionRefused } from '../base/platform/system-errors.js';
-import type { MasterSilence } from '../replication/group/master-silence.js';
+import type { MasterLossDetector } from '../replication/group/master-loss-detector.js';
 import { majorityOf } from '../failover/vote-count.js';
 import type { Bus } from './bus/bus.js';
 import type { DeadMasterDetector } from './dead-master-detector.js';
-import { describeNode, peerAndMaster, peerReference, type FailoverEventPublisher } from './events.js';
-import type { Messenger } from './messenger.js';
+import {
+  describeNode,
+  peerAndMaster,
+  peerReference,
+  type FailoverEventPublisher,
+} from './failover-event-publisher.js';
+import type { BusMessageSender } from './bus-message-sender.js';
 import type { NodeContext } from './node-context.js';
 import type { NodeSuspicions } from './node-suspicions.js';
 import type { KnownNode } from './view/node.js';
@@ -53,11 +58,11 @@ interface FailureRecord {
 export interface FailureDetectorDependencies {
   readonly context: NodeContext;
   readonly bus: Bus;
-  readonly messenger: Messenger;
+  readonly messenger: BusMessageSender;
   readonly events: FailoverEventPublisher;
   readonly suspicions: NodeSuspicions;
   readonly deadMasters: DeadMasterDetector;
-  readonly silence: MasterSilence;
+  readonly silence: MasterLossDetector;
   readonly random: Randomness;
   /** Whether this node shares its machine with other shards, and has seen no command and no cluster change for some seconds. */
   readonly isIdle: () => boolean;

@@ -1,5 +1,5 @@
 /** The nodes removed by CLUSTER FORGET. Gossip cannot add them again until their ban expires. */
-import type { NodeId } from '../failover/identity.js';
+import type { NodeId } from '../failover/node-ids.js';
 import type { ForgottenNode } from './bus/message.js';
 import type { NodeContext } from './node-context.js';
 

@@ -1,16 +1,16 @@
 /** Changes this node's role: makes it a replica of a master or promotes it, and points replication at the right master. */
-import { toNodeId } from '../failover/identity.js';
+import { toNodeId } from '../failover/node-ids.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { MasterIdentity } from '../replication/replica/handshake.js';
 import type { Replication } from '../replication/replication.js';
 import type { ElectionAttempt } from './election-attempt.js';
-import { describeNode, peerAndMaster, type FailoverEventPublisher } from './events.js';
+import { describeNode, peerAndMaster, type FailoverEventPublisher } from './failover-event-publisher.js';
 import type { DatasetLineage } from './dataset-lineage.js';
 import type { ManualFailover } from './manual-failover.js';
-import type { Messenger } from './messenger.js';
+import type { BusMessageSender } from './bus-message-sender.js';
 import type { SlotMoveRecords } from './slot-move-records.js';
 import type { NodeContext } from './node-context.js';
-import type { CompletedImports } from './rules/completed-imports.js';
+import type { CompletedSlotImports } from './rules/completed-slot-imports.js';
 import type { StateMonitor } from './state-monitor.js';
 import type { KnownNode } from './view/node.js';
 import { replicationPortOf } from './view/ports.js';
@@ -19,14 +19,14 @@ export interface LocalRoleDependencies {
   readonly context: NodeContext;
   readonly replication: Replication;
   readonly lineage: DatasetLineage;
-  readonly messenger: Messenger;
+  readonly messenger: BusMessageSender;
   readonly events: FailoverEventPublisher;
   readonly election: ElectionAttempt;
   readonly manualFailover: ManualFailover;
   readonly state: StateMonitor;
   readonly group: DurableGroup;
   readonly records: SlotMoveRecords;
-  readonly completedImports: CompletedImports;
+  readonly completedImports: CompletedSlotImports;
 }
 
 export class LocalRole {

@@ -5,15 +5,15 @@
  * is lost, and the master need not have failed.
  */
 import type { Replication } from '../replication/replication.js';
-import type { Pause } from '../engine/server/dispatch/pause.js';
+import type { ClientPause } from '../engine/server/dispatch/client-pause.js';
 import type { Shutdown } from '../engine/server/shutdown.js';
 import type { BusLink } from './bus/link.js';
 import type { MessageHeader } from './bus/message.js';
 import type { ManualFailoverKind } from './cluster-actions.js';
 import type { ElectionAttempt } from './election-attempt.js';
-import { describeNode } from './events.js';
+import { describeNode } from './failover-event-publisher.js';
 import type { DatasetLineage } from './dataset-lineage.js';
-import type { Messenger } from './messenger.js';
+import type { BusMessageSender } from './bus-message-sender.js';
 import type { NodeContext } from './node-context.js';
 import { MANUAL_FAILOVER_MS } from './rules/voting.js';
 import type { KnownNode } from './view/node.js';
@@ -44,10 +44,10 @@ const NONE: State = { kind: 'none' };
 
 export interface ManualFailoverDependencies {
   readonly context: NodeContext;
-  readonly messenger: Messenger;
+  readonly messenger: BusMessageSender;
   readonly lineage: DatasetLineage;
   readonly replication: Replication;
-  readonly pause: Pause;
+  readonly pause: ClientPause;
   readonly election: ElectionAttempt;
   readonly shutdown: Pick<Shutdown, 'isInProgress'>;
 }

@@ -2,7 +2,7 @@
  * Decides whether this replica's master is unable to serve although it responds. In that case the replica requests votes even though no
  * majority has marked the master as FAIL.
  */
-import type { CampaignCause } from '../failover/durable/machine-types.js';
+import type { CampaignCause } from '../failover/durable/state-machine-types.js';
 import type { Persistence } from '../engine/persistence/persistence.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { DataLossGuard } from '../replication/data-loss-guard/data-loss-guard.js';

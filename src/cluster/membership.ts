@@ -1,15 +1,15 @@
 /** The members of the cluster: handshakes, nodes learned from gossip, addresses, names and forgotten nodes. */
-import { toNodeId, type NodeId } from '../failover/identity.js';
-import { isNumericAddress } from '../base/platform/numeric-address.js';
+import { toNodeId, type NodeId } from '../failover/node-ids.js';
+import { isNumericAddress } from '../base/platform/ip-address.js';
 import type { Randomness } from '../base/platform/platform.js';
 import type { Bus } from './bus/bus.js';
 import type { BusLink } from './bus/link.js';
 import { NodeFlag, type Extensions, type GossipEntry, type MessageHeader } from './bus/message.js';
 import { senderHost } from './bus/sender-host.js';
-import { describeNode } from './events.js';
+import { describeNode } from './failover-event-publisher.js';
 import type { FailureDetector } from './failure-detector.js';
 import type { ForgottenNodes } from './forgotten-nodes.js';
-import type { Messenger } from './messenger.js';
+import type { BusMessageSender } from './bus-message-sender.js';
 import type { NodeContext } from './node-context.js';
 import { nameOf } from './node-rediscovery.js';
 import type { LocalRole } from './local-role.js';
@@ -34,7 +34,7 @@ interface NodeAddress {
 export interface MembershipDependencies {
   readonly context: NodeContext;
   readonly bus: Bus;
-  readonly messenger: Messenger;
+  readonly messenger: BusMessageSender;
   readonly detector: FailureDetector;
   readonly forgottenNodes: ForgottenNodes;
   readonly role: LocalRole;

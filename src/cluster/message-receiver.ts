@@ -15,11 +15,11 @@ import {
   type MessageBody,
   type MessageHeader,
 } from './bus/message.js';
-import type { Candidate } from './candidate.js';
+import type { FailoverCandidate } from './failover-candidate.js';
 import type { FailureDetector } from './failure-detector.js';
 import type { ManualFailover } from './manual-failover.js';
 import type { Membership } from './membership.js';
-import { MessageCounter, type Messenger } from './messenger.js';
+import { MessageCounter, type BusMessageSender } from './bus-message-sender.js';
 import type { NodeContext } from './node-context.js';
 import type { NodeRediscovery } from './node-rediscovery.js';
 import type { NodeSuspicions } from './node-suspicions.js';
@@ -27,7 +27,7 @@ import type { LocalRole } from './local-role.js';
 import type { SlotOwnership } from './slot-ownership.js';
 import type { StateMonitor } from './state-monitor.js';
 import type { KnownNode } from './view/node.js';
-import type { Voter } from './voter.js';
+import type { FailoverVoter } from './failover-voter.js';
 import type { ShardRole } from './shard-elections/shard-role.js';
 
 /** Limit of the remembered warnings. Further ones are not logged. */
@@ -40,7 +40,7 @@ export interface ReceiverDependencies {
   readonly pubsub: PubSub;
   readonly suspicions: NodeSuspicions;
   readonly detector: FailureDetector;
-  readonly messenger: Messenger;
+  readonly messenger: BusMessageSender;
   readonly membership: Membership;
   readonly ownership: SlotOwnership;
   readonly role: LocalRole;
@@ -48,8 +48,8 @@ export interface ReceiverDependencies {
   readonly manualFailover: ManualFailover;
   readonly search: NodeRediscovery;
   readonly state: StateMonitor;
-  readonly voter: Voter;
-  readonly candidate: Candidate;
+  readonly voter: FailoverVoter;
+  readonly candidate: FailoverCandidate;
 }
 
 export class MessageReceiver {

@@ -3,24 +3,24 @@ import type { Persistence } from '../engine/persistence/persistence.js';
 import type { Replication } from '../replication/replication.js';
 import type { Server } from '../engine/server/server.js';
 import type { Bus } from './bus/bus.js';
-import { Candidate } from './candidate.js';
+import { FailoverCandidate } from './failover-candidate.js';
 import type { ClusterActions } from './cluster-actions.js';
 import { DeadMasterDetector } from './dead-master-detector.js';
 import { ElectionAttempt } from './election-attempt.js';
-import { Eligibility } from './eligibility.js';
-import { FailoverEventPublisher, peerAndMaster } from './events.js';
+import { FailoverEligibility } from './failover-eligibility.js';
+import { FailoverEventPublisher, peerAndMaster } from './failover-event-publisher.js';
 import { FailureDetector } from './failure-detector.js';
-import { GroupConsent } from './group-consent.js';
-import { CommitWaiter } from './commit-waiter.js';
+import { LosslessFailoverCheck } from './lossless-failover-check.js';
+import { SlotMoveCommitWaiter } from './slot-move-commit-waiter.js';
 import { ClusterSwitchover } from './switchover.js';
 import { ForgottenNodes } from './forgotten-nodes.js';
-import { LeftoverSlots } from './leftover-slots.js';
+import { ReplacedMasterSlots } from './replaced-master-slots.js';
 import { DatasetLineage } from './dataset-lineage.js';
 import { FailedNodeReaper } from './failed-node-reaper.js';
 import { ManualFailover } from './manual-failover.js';
 import { MasterHealth } from './master-health.js';
 import { Membership } from './membership.js';
-import { Messenger } from './messenger.js';
+import { BusMessageSender } from './bus-message-sender.js';
 import { SlotMoveRecords } from './slot-move-records.js';
 import type { NodeContext } from './node-context.js';
 import { NodeRediscovery } from './node-rediscovery.js';
@@ -28,23 +28,23 @@ import { NodeSuspicions } from './node-suspicions.js';
 import { OpenSlots } from './open-slots/open-slots.js';
 import { OperatorActions } from './operator-actions.js';
 import { LocalRole } from './local-role.js';
-import { lacksVoters, ServingState } from './rules/serving-state.js';
+import { lacksVoters, ClusterStateEvaluator } from './rules/cluster-state-evaluator.js';
 import { SlotOwnership } from './slot-ownership.js';
 import { ElectionRanking } from './election-ranking.js';
 import { SlotRecovery } from './slot-recovery.js';
 import { MessageReceiver } from './message-receiver.js';
-import { CompletedImports } from './rules/completed-imports.js';
+import { CompletedSlotImports } from './rules/completed-slot-imports.js';
 import { SlotMigrations } from './slot-migration/slot-migrations.js';
-import { StallGuard } from './stall-guard.js';
+import { EventLoopStallGuard } from './event-loop-stall-guard.js';
 import { StateMonitor } from './state-monitor.js';
-import { Voter } from './voter.js';
+import { FailoverVoter } from './failover-voter.js';
 import type { WorkScheduler } from './work-scheduler.js';
 import { shardAddresses } from './view/ports.js';
 import { CommittedSlots } from './shard-elections/committed-slots.js';
-import { ForcedSlots } from './shard-elections/forced-slots.js';
+import { ForcedSlotAssignment } from './shard-elections/forced-slot-assignment.js';
 import { ShardEpoch } from './shard-elections/shard-epoch.js';
 import { ShardRole } from './shard-elections/shard-role.js';
-import { SlotDisputes } from './shard-elections/slot-disputes.js';
+import { SlotClaimConflicts } from './shard-elections/slot-claim-conflicts.js';
 
 export interface NodeFoundation {
   readonly server: Server;
@@ -59,10 +59,10 @@ export interface NodeFoundation {
 
 export interface NodeComponents {
   readonly actions: ClusterActions;
-  readonly candidate: Candidate;
+  readonly candidate: FailoverCandidate;
   readonly committedSlots: CommittedSlots;
-  readonly disputes: SlotDisputes;
-  readonly forcedSlots: ForcedSlots;
+  readonly disputes: SlotClaimConflicts;
+  readonly forcedSlots: ForcedSlotAssignment;
   readonly shardRole: ShardRole;
   readonly deadMasters: DeadMasterDetector;
   readonly detector: FailureDetector;
@@ -72,15 +72,15 @@ export interface NodeComponents {
   readonly failedNodeReaper: FailedNodeReaper;
   readonly manualFailover: ManualFailover;
   readonly membership: Membership;
-  readonly messenger: Messenger;
-  readonly confirmation: CommitWaiter;
+  readonly messenger: BusMessageSender;
+  readonly confirmation: SlotMoveCommitWaiter;
   readonly openSlots: OpenSlots;
   readonly slotRecovery: SlotRecovery;
   readonly receiver: MessageReceiver;
   readonly role: LocalRole;
   readonly rediscovery: NodeRediscovery;
   readonly slotMigrations: SlotMigrations;
-  readonly stallGuard: StallGuard;
+  readonly stallGuard: EventLoopStallGuard;
   readonly state: StateMonitor;
 }
 
@@ -91,15 +91,15 @@ export function createNodeComponents(foundation: NodeFoundation): NodeComponents
   const { group } = replication;
   const events = new FailoverEventPublisher(context.view, context.log, pubsub, platform.clock);
   const lineage = new DatasetLineage(context, replication, keyspace);
-  const state = new StateMonitor(context, new ServingState(isNew), group);
-  const stallGuard = new StallGuard(server, context, state, scheduler);
+  const state = new StateMonitor(context, new ClusterStateEvaluator(isNew), group);
+  const stallGuard = new EventLoopStallGuard(server, context, state, scheduler);
   const forgottenNodes = new ForgottenNodes(context);
   const suspicions = new NodeSuspicions(context);
   const election = new ElectionAttempt(random);
   const records = new SlotMoveRecords(server, replication, persistence);
-  const confirmation = new CommitWaiter(context.view, replication, records);
+  const confirmation = new SlotMoveCommitWaiter(context.view, replication, records);
   const committedSlots = new CommittedSlots(context, records);
-  const completedImports = new CompletedImports(context.view);
+  const completedImports = new CompletedSlotImports(context.view);
   const { slotIndex } = keyspace;
   if (slotIndex === null) throw new Error('a node of a cluster keeps its keys by slot');
   const openSlots = new OpenSlots({
@@ -111,7 +111,7 @@ export function createNodeComponents(foundation: NodeFoundation): NodeComponents
     lineage,
     slotIndex,
   });
-  const messenger = new Messenger({
+  const messenger = new BusMessageSender({
     buffers: server.buffers,
     fsyncStall: server.fsyncStall,
     context,
@@ -173,7 +173,7 @@ export function createNodeComponents(foundation: NodeFoundation): NodeComponents
   });
   const slotRecovery = new SlotRecovery(context, bus, messenger);
   const shardEpoch = new ShardEpoch({ context, committedSlots, confirmation, messenger, scheduler });
-  const disputes = new SlotDisputes({
+  const disputes = new SlotClaimConflicts({
     server,
     context,
     group,
@@ -189,7 +189,7 @@ export function createNodeComponents(foundation: NodeFoundation): NodeComponents
     events,
     role,
     recalledSlots: slotRecovery,
-    leftOverSlots: new LeftoverSlots(context, messenger, group),
+    leftOverSlots: new ReplacedMasterSlots(context, messenger, group),
     slotDeletion,
     state,
     completedImports,
@@ -212,14 +212,14 @@ export function createNodeComponents(foundation: NodeFoundation): NodeComponents
   });
   const membership = new Membership({ context, bus, messenger, detector, forgottenNodes, role, random });
   const rediscovery = new NodeRediscovery(context, bus, suspicions);
-  const voter = new Voter(context, messenger, events);
+  const voter = new FailoverVoter(context, messenger, events);
   const fitness = new MasterHealth(context, group, replication.guard, persistence, detector);
   group.electsInShard = () => context.view.usesShardElections;
   group.hasLostMaster = () => !context.view.usesShardElections && fitness.hasLostMaster;
   group.shardAddresses = () => shardAddresses(context.view);
   group.isOnlyClusterNode = () => context.view.nodeCount === 1;
   group.lacksMasters = () => lacksVoters(context.view);
-  const candidate = new Candidate({
+  const candidate = new FailoverCandidate({
     context,
     election,
     manualFailover,
@@ -231,8 +231,8 @@ export function createNodeComponents(foundation: NodeFoundation): NodeComponents
     ownership,
     group,
     fitness,
-    consent: new GroupConsent(context, group, scheduler),
-    eligibility: new Eligibility(
+    consent: new LosslessFailoverCheck(context, group, scheduler),
+    eligibility: new FailoverEligibility(
       context,
       lineage,
       group,
@@ -321,7 +321,15 @@ export function createNodeComponents(foundation: NodeFoundation): NodeComponents
     candidate,
     committedSlots,
     disputes,
-    forcedSlots: new ForcedSlots({ context, actions, disputes, ownership, openSlots, messenger, state }),
+    forcedSlots: new ForcedSlotAssignment({
+      context,
+      actions,
+      disputes,
+      ownership,
+      openSlots,
+      messenger,
+      state,
+    }),
     shardRole,
     deadMasters,
     detector,

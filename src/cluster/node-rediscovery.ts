@@ -5,7 +5,7 @@
  * A name may be outdated, or lead to a load balancer. So it is probed on a separate link, and the view changes only when the node responds
  * there with its id.
  */
-import { isNumericAddress } from '../base/platform/numeric-address.js';
+import { isNumericAddress } from '../base/platform/ip-address.js';
 import type { Bus } from './bus/bus.js';
 import type { BusLink } from './bus/link.js';
 import type { NodeContext } from './node-context.js';

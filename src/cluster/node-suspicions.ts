@@ -1,20 +1,20 @@
 /**
  * Tracks for each node how long a PING to it has been pending. Messages and broken connections are recorded here; the rules are in
- * failover/suspicion.ts.
+ * failover/failure-suspicion.ts.
  */
-import { Suspicion } from '../failover/suspicion.js';
+import { FailureSuspicion } from '../failover/failure-suspicion.js';
 import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';
 
 export class NodeSuspicions {
-  private readonly suspicions = new Map<KnownNode, Suspicion>();
+  private readonly suspicions = new Map<KnownNode, FailureSuspicion>();
 
   constructor(private readonly context: NodeContext) {}
 
-  of(node: KnownNode): Suspicion {
+  of(node: KnownNode): FailureSuspicion {
     const known = this.suspicions.get(node);
     if (known !== undefined) return known;
-    const suspicion = new Suspicion(this.context.nowMs);
+    const suspicion = new FailureSuspicion(this.context.nowMs);
     this.suspicions.set(node, suspicion);
     return suspicion;
   }

@@ -1,22 +1,22 @@
 /** Carries out the actions that the CLUSTER commands request: changes to slots, roles and members, and queries. */
 import type { Payload } from '../base/resp/pubsub-payload.js';
-import { toNodeId } from '../failover/identity.js';
+import { toNodeId } from '../failover/node-ids.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { FailoverHistory } from '../failover/failover-history.js';
 import { VoteLedger } from '../failover/vote-ledger.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { Server } from '../engine/server/server.js';
 import type { Bus } from './bus/bus.js';
-import type { Candidate } from './candidate.js';
+import type { FailoverCandidate } from './failover-candidate.js';
 import type { ClusterActions, LinkReport, ManualFailoverKind, MessageCounts } from './cluster-actions.js';
 import type { ElectionAttempt } from './election-attempt.js';
-import { describeNode } from './events.js';
+import { describeNode } from './failover-event-publisher.js';
 import type { FailureDetector } from './failure-detector.js';
 import type { ForgottenNodes } from './forgotten-nodes.js';
-import type { CommitWaiter } from './commit-waiter.js';
+import type { SlotMoveCommitWaiter } from './slot-move-commit-waiter.js';
 import type { ManualFailover } from './manual-failover.js';
 import type { Membership } from './membership.js';
-import type { Messenger } from './messenger.js';
+import type { BusMessageSender } from './bus-message-sender.js';
 import type { SlotMoveRecords } from './slot-move-records.js';
 import type { NodeContext } from './node-context.js';
 import type { OpenSlots } from './open-slots/open-slots.js';
@@ -31,14 +31,14 @@ import type { KnownNode } from './view/node.js';
 import { SlotSet, type Slot } from './view/slots.js';
 import type { WorkScheduler } from './work-scheduler.js';
 import type { CommittedSlots } from './shard-elections/committed-slots.js';
-import type { SlotDisputes } from './shard-elections/slot-disputes.js';
+import type { SlotClaimConflicts } from './shard-elections/slot-claim-conflicts.js';
 
 export interface OperatorActionsDependencies {
   readonly server: Server;
   readonly history: FailoverHistory;
   readonly context: NodeContext;
   readonly bus: Bus;
-  readonly messenger: Messenger;
+  readonly messenger: BusMessageSender;
   readonly receiver: MessageReceiver;
   readonly membership: Membership;
   readonly forgottenNodes: ForgottenNodes;
@@ -48,15 +48,15 @@ export interface OperatorActionsDependencies {
   readonly role: LocalRole;
   readonly election: ElectionAttempt;
   readonly manualFailover: ManualFailover;
-  readonly candidate: Candidate;
+  readonly candidate: FailoverCandidate;
   readonly group: DurableGroup;
   readonly lineage: DatasetLineage;
   readonly slotMigrations: SlotMigrations;
   readonly records: SlotMoveRecords;
   readonly openSlots: OpenSlots;
-  readonly confirmation: CommitWaiter;
+  readonly confirmation: SlotMoveCommitWaiter;
   readonly committedSlots: CommittedSlots;
-  readonly disputes: SlotDisputes;
+  readonly disputes: SlotClaimConflicts;
   readonly scheduler: WorkScheduler;
 }
 
@@ -87,11 +87,11 @@ export class OperatorActions implements ClusterActions {
     return this.dependencies.openSlots;
   }
 
-  get confirmation(): CommitWaiter {
+  get confirmation(): SlotMoveCommitWaiter {
     return this.dependencies.confirmation;
   }
 
-  get disputes(): SlotDisputes {
+  get disputes(): SlotClaimConflicts {
     return this.dependencies.disputes;
   }
 

@@ -1,7 +1,7 @@
 /**
  * Registers the client side of the cluster with a server: commands, redirections, and PUBLISH over the bus.
  */
-import { BeforeRepliesRank } from '../engine/server/before-replies.js';
+import { BeforeRepliesRank } from '../engine/server/pre-reply-hooks.js';
 import type { Server } from '../engine/server/server.js';
 import type { ClusterActions } from './cluster-actions.js';
 import { dropMessages, killLinks } from './commands/debugging.js';

@@ -4,9 +4,9 @@
  */
 import { CommandLink } from '../client/command-link.js';
 import { ReplyError, type Reply } from '../client/reply.js';
-import { nextProbeMs, type ReplicaLinkReport } from '../failover/early-suspicion.js';
+import { nextProbeMs, type ReplicaLinkReport } from '../failover/early-failure-detection.js';
 import type { Network } from '../base/platform/platform.js';
-import { describeNode } from './events.js';
+import { describeNode } from './failover-event-publisher.js';
 import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';
 import { replicationPortOf } from './view/ports.js';

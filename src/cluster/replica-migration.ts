@@ -1,12 +1,12 @@
 /**
- * Replica migration: moves this replica to a master that has lost all its replicas, if rules/migration-choice.ts selects it. That discards
+ * Replica migration: moves this replica to a master that has lost all its replicas, if rules/replica-migration-choice.ts selects it. That discards
  * the replica's data, so with `data-loss-guards` it first needs a working link to its master, and fresh PONGs from the nodes that stay.
  */
 import type { Replication } from '../replication/replication.js';
-import type { Messenger } from './messenger.js';
+import type { BusMessageSender } from './bus-message-sender.js';
 import type { NodeContext } from './node-context.js';
 import type { LocalRole } from './local-role.js';
-import { chooseMigration, keepsDataWithoutMe } from './rules/migration-choice.js';
+import { chooseMigration, keepsDataWithoutMe } from './rules/replica-migration-choice.js';
 
 /** After this time a PONG no longer proves that a node is up, and the nodes are pinged again. */
 const RESPONSE_TTL_MS = 1000;
@@ -17,7 +17,7 @@ export class ReplicaMigration {
 
   constructor(
     private readonly context: NodeContext,
-    private readonly dependencies: { readonly messenger: Messenger; readonly role: LocalRole },
+    private readonly dependencies: { readonly messenger: BusMessageSender; readonly role: LocalRole },
     private readonly replication: Replication,
   ) {}
 

@@ -7,10 +7,10 @@
  */
 import type { Persistence } from '../engine/persistence/persistence.js';
 import { MOVE_FIELDS, OPEN_IMPORTS_FIELD } from '../engine/persistence/snapshot/snapshot-frame.js';
-import { SLOT_RECORD_PREFIX } from '../replication/stream-records.js';
+import { SLOT_RECORD_PREFIX } from '../replication/replconf-records.js';
 import type { Replication } from '../replication/replication.js';
 import type { Server } from '../engine/server/server.js';
-import { snapshotRecords } from './stock-migration-records.js';
+import { snapshotRecords } from './slot-migration-translation.js';
 
 export interface RecordedState {
   /** Whether this state has records even while no slot is moving. */

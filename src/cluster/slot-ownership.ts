@@ -16,47 +16,47 @@
  * Two protocols move slots, in either mode: key by key with CLUSTER SETSLOT and MIGRATE (open-slots/), and atomically (slot-migration/).
  * Both end with the target claiming the slots under a higher epoch. A node claims all its slots with one epoch, which requires two more
  * rules. A source does not raise its epoch while it has granted slots to a target, because that would take them back. And a target that its
- * source outbids returns to the importing state instead of deleting the keys (rules/completed-imports.ts).
+ * source outbids returns to the importing state instead of deleting the keys (rules/completed-slot-imports.ts).
  */
 import { nextEpoch, type Epoch } from '../failover/epoch.js';
 import type { SlotDeletion } from '../engine/server/memory/slot-deletion.js';
 import type { MessageBody, MessageHeader } from './bus/message.js';
-import { describeNode, type FailoverEventPublisher } from './events.js';
-import type { LeftoverSlots } from './leftover-slots.js';
-import type { Messenger } from './messenger.js';
+import { describeNode, type FailoverEventPublisher } from './failover-event-publisher.js';
+import type { ReplacedMasterSlots } from './replaced-master-slots.js';
+import type { BusMessageSender } from './bus-message-sender.js';
 import type { NodeContext } from './node-context.js';
 import type { OpenSlots } from './open-slots/open-slots.js';
 import type { LocalRole } from './local-role.js';
 import type { SlotRecovery } from './slot-recovery.js';
 import { applyDemotion } from './rules/demotion.js';
-import type { CompletedImports } from './rules/completed-imports.js';
+import type { CompletedSlotImports } from './rules/completed-slot-imports.js';
 import { shardMasterOf } from './rules/shard-master.js';
 import { applyClaims, newerOwner, maxEpoch, mustYieldEpoch, needsGreaterEpoch } from './rules/slot-claims.js';
 import type { StateMonitor } from './state-monitor.js';
 import type { KnownNode } from './view/node.js';
 import { SlotSet, type Slot } from './view/slots.js';
 import type { ShardEpoch } from './shard-elections/shard-epoch.js';
-import type { SlotDisputes } from './shard-elections/slot-disputes.js';
+import type { SlotClaimConflicts } from './shard-elections/slot-claim-conflicts.js';
 
 export interface SlotOwnershipDependencies {
   readonly context: NodeContext;
-  readonly messenger: Messenger;
+  readonly messenger: BusMessageSender;
   readonly events: FailoverEventPublisher;
   readonly role: LocalRole;
   readonly recalledSlots: SlotRecovery;
-  readonly leftOverSlots: LeftoverSlots;
+  readonly leftOverSlots: ReplacedMasterSlots;
   readonly slotDeletion: SlotDeletion;
   readonly state: StateMonitor;
-  readonly completedImports: CompletedImports;
+  readonly completedImports: CompletedSlotImports;
   readonly openSlots: OpenSlots;
-  readonly disputes: SlotDisputes;
+  readonly disputes: SlotClaimConflicts;
   readonly shardEpoch: ShardEpoch;
 }
 
 export class SlotOwnership {
   /** Whether this node has granted slots to another node and still claims them. A higher epoch would take them back. */
   hasGranted: () => boolean = () => false;
-  readonly completedImports: CompletedImports;
+  readonly completedImports: CompletedSlotImports;
 
   constructor(private readonly dependencies: SlotOwnershipDependencies) {
     this.completedImports = dependencies.completedImports;

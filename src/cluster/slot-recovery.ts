@@ -5,7 +5,7 @@
  */
 import type { Bus } from './bus/bus.js';
 import type { MessageBody, MessageHeader } from './bus/message.js';
-import type { Messenger } from './messenger.js';
+import type { BusMessageSender } from './bus-message-sender.js';
 import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';
 import { SlotSet } from './view/slots.js';
@@ -19,7 +19,7 @@ export class SlotRecovery {
   constructor(
     private readonly context: NodeContext,
     private readonly bus: Bus,
-    private readonly messenger: Messenger,
+    private readonly messenger: BusMessageSender,
   ) {}
 
   /** Opens the recovery window when this node rejoins the cluster. */

@@ -1,12 +1,12 @@
-/** Keeps `cluster_state` up to date and logs its changes. The rules are in rules/serving-state.ts. */
+/** Keeps `cluster_state` up to date and logs its changes. The rules are in rules/cluster-state-evaluator.ts. */
 import type { NodeContext } from './node-context.js';
-import type { ServingState } from './rules/serving-state.js';
+import type { ClusterStateEvaluator } from './rules/cluster-state-evaluator.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 
 export class StateMonitor {
   constructor(
     private readonly context: NodeContext,
-    private readonly serving: ServingState,
+    private readonly serving: ClusterStateEvaluator,
     private readonly group: DurableGroup,
   ) {}
 

@@ -15,7 +15,7 @@ import type { Server } from '../engine/server/server.js';
 import { majorityOf } from '../failover/vote-count.js';
 import type { Bus } from './bus/bus.js';
 import type { ManualFailover } from './manual-failover.js';
-import type { Messenger } from './messenger.js';
+import type { BusMessageSender } from './bus-message-sender.js';
 import type { NodeContext } from './node-context.js';
 import { MANUAL_FAILOVER_MS } from './rules/voting.js';
 import type { KnownNode } from './view/node.js';
@@ -42,7 +42,7 @@ export interface SwitchoverDependencies {
   readonly context: NodeContext;
   readonly bus: Bus;
   readonly replication: Replication;
-  readonly messenger: Messenger;
+  readonly messenger: BusMessageSender;
   readonly manualFailover: ManualFailover;
   readonly scheduler: WorkScheduler;
 }

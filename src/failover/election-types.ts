@@ -1,7 +1,7 @@
 /** The types of an election: its facts, inputs, reports and actions. */
 import type { Epoch } from './epoch.js';
 import type { AbortReason, HoldReason, NamedRefusal } from './events.js';
-import type { NodeId } from './identity.js';
+import type { NodeId } from './node-ids.js';
 import type { Vote } from './vote-ledger.js';
 
 /** A peer as a voter. */

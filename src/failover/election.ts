@@ -26,7 +26,7 @@ import {
   retrySpreadMs,
 } from './election-backoff.js';
 import type { AbortReason, HoldReason } from './events.js';
-import type { NodeId } from './identity.js';
+import type { NodeId } from './node-ids.js';
 import { countVotes, votesNeeded, type Ballot, type Count } from './vote-count.js';
 import type { Vote, VoteLedger } from './vote-ledger.js';
 

@@ -6,7 +6,7 @@
  * is on disk.
  */
 import type { Epoch } from './epoch.js';
-import { addressOf, type NodeId, type PeerReference } from './identity.js';
+import { addressOf, type NodeId, type PeerReference } from './node-ids.js';
 import type { ReplicaRefusal } from './replica-ranking.js';
 
 /** Where and when the event was seen. */

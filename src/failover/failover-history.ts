@@ -1,6 +1,6 @@
 /** Descriptions of the steps of the last failovers that a sentinel or a cluster node has seen. Pure, and kept only in memory. */
 import type { FailoverEvent } from './events.js';
-import { addressOf } from './identity.js';
+import { addressOf } from './node-ids.js';
 import { describeRefusal, type Ranking } from './replica-ranking.js';
 import { describeStep, type StepKind, type ReasonFormatter } from './steps.js';
 

@@ -4,7 +4,7 @@
  * A report is valid until it is withdrawn or expires. The caller gives the threshold: the quorum in Sentinel, the majority of the masters
  * in Cluster. The agreement is not consensus; it only permits an election.
  */
-import type { NodeId } from './identity.js';
+import type { NodeId } from './node-ids.js';
 
 export class FailureReports {
   readonly #reportedMs = new Map<NodeId, number>();

@@ -3,7 +3,7 @@
  * connections more than once. The kernel does both within a millisecond.
  *
  * No other connection failure is evidence, because a peer that is only slow or partitioned causes it too. A firewall can forge the
- * evidence, so early-suspicion.ts requires a replica to corroborate it. Pure.
+ * evidence, so early-failure-detection.ts requires a replica to corroborate it. Pure.
  */
 
 /** A master is considered dead when its port has refused this many connections in a row. */

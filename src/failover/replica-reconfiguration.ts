@@ -1,6 +1,6 @@
 /** Reconfigures the other replicas to follow the promoted one: a limited number at a time, each watched until it follows. */
 import type { ReconfigurationStage } from './events.js';
-import type { LeadershipAction, LeadershipFacts, ObservedReplica } from './leadership-types.js';
+import type { LeadershipAction, LeadershipFacts, ObservedReplica } from './sentinel-leadership-types.js';
 
 interface Progress {
   stage: 'sent' | 'in-progress' | 'done';

@@ -3,7 +3,7 @@
  * Every kind of {@link FailoverEvent} must have a row. Pure.
  */
 import type { AbortReason, FailoverEvent, HoldReason } from './events.js';
-import { addressOf } from './identity.js';
+import { addressOf } from './node-ids.js';
 
 /** The events of members, then the steps that only an observer knows. */
 export type StepKind =

@@ -1,5 +1,5 @@
 /** How long a switchover by a sentinel waits for the master and for the replica. Pure. */
-import type { LeadershipFacts } from './leadership-types.js';
+import type { LeadershipFacts } from './sentinel-leadership-types.js';
 
 const MAX_SILENCE_MS = 5000;
 const MIN_CATCH_UP_MS = 1000;

@@ -6,7 +6,7 @@
  */
 import type { Elector } from './election-types.js';
 import type { Epoch } from './epoch.js';
-import type { NodeId } from './identity.js';
+import type { NodeId } from './node-ids.js';
 
 /** A leader reports its result or its failure within this time, even when it is busy with other masters. */
 export const COMMITMENT_MS = 2000;

@@ -1,7 +1,7 @@
 /**
  * Counting votes: pure functions over the known votes of one epoch.
  */
-import type { NodeId } from './identity.js';
+import type { NodeId } from './node-ids.js';
 
 /** The state of one voter: it has voted, can still vote, or will not vote in this epoch. */
 export type Ballot = { readonly cast: NodeId } | 'open' | 'spent';

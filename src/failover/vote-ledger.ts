@@ -8,7 +8,7 @@
  * The subject of a vote is a monitored master in Sentinel, and the whole cluster in Cluster.
  */
 import { NO_EPOCH, nextEpoch, type Epoch } from './epoch.js';
-import type { NodeId } from './identity.js';
+import type { NodeId } from './node-ids.js';
 
 /** The last vote about a subject. The candidate is null before the first vote, after a restart, and if it is withheld. */
 export interface Vote {

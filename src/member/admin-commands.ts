@@ -3,22 +3,27 @@ import type { Logger } from '../base/log/logger.js';
 import { count, parseJson } from '../base/platform/json-schemas.js';
 import { parseSlots } from '../cluster/view/slot-ranges.js';
 import type { AccessCoordinator } from './access/access-coordinator.js';
-import type { Ledger } from './access/ledger.js';
-import { listChanges } from './access/change-listing.js';
-import type { SecretController } from './access/secret-controller.js';
+import type { ConfigLedger } from './access/config-ledger.js';
+import { listChanges } from './access/config-change-listing.js';
+import type { SecretRotationController } from './access/secret-rotation-controller.js';
 import type { ServerLink } from './access/server-link.js';
 import type { AdmissionController } from './admission/admission-controller.js';
-import type { DatasetController } from './controllers/dataset-controller.js';
-import { acceptLossRefusal } from './decisions/accept-loss.js';
-import { decideForcing } from './decisions/forced-layout.js';
+import type { DatasetIdentityController } from './controllers/dataset-identity-controller.js';
+import { acceptLossRefusal } from './decisions/accept-loss-preconditions.js';
+import { decideForcing } from './decisions/forced-shard-layout.js';
 import { GroupView } from './decisions/group-view.js';
-import { LocalView } from './decisions/local-view.js';
+import { LocalGroupView } from './decisions/local-group-view.js';
 import type { MemberDirectory } from './directory/member-directory.js';
-import type { FormationController } from './formation-controller.js';
-import { decideChange, decideEmptying, decideFinish } from './decisions/layout-requests.js';
-import { isShardedLayout, layoutRequestShape, shardIdShape, type ShardedLayout } from './model/layout.js';
+import type { GroupFormationController } from './group-formation-controller.js';
+import { decideChange, decideEmptying, decideFinish } from './decisions/shard-layout-requests.js';
+import {
+  isShardedLayout,
+  layoutRequestShape,
+  shardIdShape,
+  type ShardedLayout,
+} from './model/shard-layout.js';
 import { serverName } from './model/member-list.js';
-import { describeBlocker, type Report } from './model/report.js';
+import { describeBlocker, type Report } from './model/status-report.js';
 import type { Peers } from './peers/peers.js';
 import type { AdminCommand, AdminCallback, AdminRequest } from './peers/protocol.js';
 import type { Servers } from './supervision/servers.js';
@@ -31,13 +36,13 @@ export interface AdminContext {
   readonly servers: Servers;
   readonly log: Logger;
   readonly memberDirectory: MemberDirectory;
-  readonly ledger: Ledger;
+  readonly ledger: ConfigLedger;
   readonly peers: Peers;
   readonly accessCoordinator: AccessCoordinator;
-  readonly secretController: SecretController;
+  readonly secretController: SecretRotationController;
   readonly admissionController: AdmissionController;
-  readonly formationController: FormationController;
-  readonly datasets: DatasetController;
+  readonly formationController: GroupFormationController;
+  readonly datasets: DatasetIdentityController;
   readonly onChange: () => void;
 }
 
@@ -157,7 +162,7 @@ function acceptLoss(
   done: AdminCallback,
 ): void {
   const supervisor = supervisorOf(servers, subject);
-  const local = supervisor && LocalView.of(groupView, supervisor.shard);
+  const local = supervisor && LocalGroupView.of(groupView, supervisor.shard);
   if (!local || !supervisor.controller) return done('this member has no server of that shard');
   const { trouble } = local.localServer;
   const { controller } = supervisor;

@@ -15,7 +15,7 @@
  * 1. Build the group view, pass the current master on to the proxy and the Sentinel port, and advance changes of users and settings. This
  *    continues during a shutdown, because clients wait for it.
  * 2. Check for slow and stuck servers.
- * 3. Without a group, found or join one (formation-controller.ts). With a group, start the components once the member is admitted (admission/),
+ * 3. Without a group, found or join one (group-formation-controller.ts). With a group, start the components once the member is admitted (admission/),
  *    reconcile them (supervision/), and stop them if the member loses its admission or leaves.
  * 4. Publish the resulting report to the peers, which makes them reconcile in turn.
  */
@@ -28,38 +28,38 @@ import type { Listener, Timer } from '../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../base/platform/system-errors.js';
 import type { Proxy } from '../proxy/proxy.js';
 import { AccessCoordinator } from './access/access-coordinator.js';
-import { flagLinesOf } from './access/config-files.js';
-import { Ledger } from './access/ledger.js';
+import { flagLinesOf } from './access/config-file-precedence.js';
+import { ConfigLedger } from './access/config-ledger.js';
 import { Passwords } from './access/passwords.js';
-import { SecretController } from './access/secret-controller.js';
+import { SecretRotationController } from './access/secret-rotation-controller.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
-import { listeningOnAll } from './addresses/listening.js';
+import { listeningOnAll } from './addresses/bind-addresses.js';
 import { AdmissionController } from './admission/admission-controller.js';
-import { VolumeGenerations } from './admission/volume-generations.js';
+import { VolumeRollbackDetector } from './admission/volume-rollback-detector.js';
 import { PartitionGuard } from './partition-guard.js';
 import { peerConditions } from './decisions/peer-conditions.js';
-import { describeGuarantees } from './decisions/group-size.js';
+import { describeGuarantees } from './decisions/durable-mode-switch.js';
 import { GroupView } from './decisions/group-view.js';
-import { Relay } from './detours/relay.js';
+import { TunnelRelay } from './detours/tunnel-relay.js';
 import { PeerExchange } from './peer-exchange.js';
 import { MemberDirectory } from './directory/member-directory.js';
-import { checkMemberDirectory, FormationController } from './formation-controller.js';
+import { checkMemberDirectory, GroupFormationController } from './group-formation-controller.js';
 import { GroupLogger } from './group-logger.js';
-import { DatasetController } from './controllers/dataset-controller.js';
-import { DepartureController } from './controllers/departure.js';
-import type { DataEvidence } from './model/dataset.js';
+import { DatasetIdentityController } from './controllers/dataset-identity-controller.js';
+import { MemberRemovalController } from './controllers/member-removal-controller.js';
+import type { DataEvidence } from './model/dataset-identity.js';
 import { ServeError } from './model/errors.js';
 import { addressOf, isSharded, serverName } from './model/member-list.js';
-import type { MemberCondition } from './model/conditions.js';
+import type { MemberCondition } from './model/status-conditions.js';
 import { UNLIMITED_PROCESS } from './model/process-limits.js';
-import { blockerCondition, type Group, type Report, type Blocker } from './model/report.js';
+import { blockerCondition, type Group, type Report, type Blocker } from './model/status-report.js';
 import { ReconcileScheduler } from './model/reconcile-scheduler.js';
 import type { Machine, MemberSettings } from './model/settings.js';
-import { InternalUsers } from './model/users.js';
-import { ConditionLog } from './condition-log.js';
+import { InternalUsers } from './model/internal-users.js';
+import { StatusConditionLog } from './status-condition-log.js';
 import { executeAdminCommand, LOSSY_COMMANDS, type AdminContext } from './admin-commands.js';
 import { membersToWatch } from './decisions/watched-members.js';
-import { buildLocalReport, type MemberComponents } from './local-report.js';
+import { buildLocalReport, type MemberComponents } from './local-status-report.js';
 import { PeerPort } from './peers/peer-port.js';
 import type { PeersOwner } from './peers/peer-stream.js';
 import { Peers } from './peers/peers.js';
@@ -80,25 +80,25 @@ export class Member {
   private readonly memberDirectory: MemberDirectory;
   private readonly runId: string;
   private readonly users: InternalUsers;
-  private readonly ledger: Ledger;
+  private readonly ledger: ConfigLedger;
   private readonly accessCoordinator: AccessCoordinator;
-  private readonly secretController: SecretController;
+  private readonly secretController: SecretRotationController;
   private readonly passwords: Passwords;
-  private readonly conditions: ConditionLog;
+  private readonly conditions: StatusConditionLog;
   private readonly groupLogger: GroupLogger;
   private readonly peers: Peers;
   private readonly exchange: PeerExchange;
-  private readonly relay: Relay;
+  private readonly relay: TunnelRelay;
   private readonly port: PeerPort;
   private readonly servers: Servers;
   private admissionController: AdmissionController;
   private readonly repair: RepairController;
   private readonly addresses: KnownAddresses;
   private readonly partitionGuard: PartitionGuard;
-  private readonly formationController: FormationController;
-  private readonly departure: DepartureController;
-  private readonly datasets: DatasetController;
-  private readonly generations: VolumeGenerations;
+  private readonly formationController: GroupFormationController;
+  private readonly departure: MemberRemovalController;
+  private readonly datasets: DatasetIdentityController;
+  private readonly generations: VolumeRollbackDetector;
   private readonly components: MemberComponents;
   private listener: Listener | null = null;
   private ticker: Timer | null = null;
@@ -127,20 +127,24 @@ export class Member {
     this.addresses = new KnownAddresses(platform, join(settings.directory, MEMBER_DIRECTORY), settings);
     this.runId = platform.random.hex(40);
     this.users = new InternalUsers(platform.hash, () => this.memberDirectory.keyring);
-    this.ledger = new Ledger(platform, settings, this.log, this.schedule.onEvent);
-    this.secretController = new SecretController(platform, this.memberDirectory, this.log, schedule);
+    this.ledger = new ConfigLedger(platform, settings, this.log, this.schedule.onEvent);
+    this.secretController = new SecretRotationController(platform, this.memberDirectory, this.log, schedule);
     this.passwords = new Passwords(platform, settings, this.ledger, schedule);
-    this.conditions = new ConditionLog(schedule, this.log);
+    this.conditions = new StatusConditionLog(schedule, this.log);
     this.groupLogger = new GroupLogger(platform.clock, this.log);
-    const datasets = (this.datasets = new DatasetController(
+    const datasets = (this.datasets = new DatasetIdentityController(
       platform,
       this.memberDirectory,
       this.log,
       schedule,
     ));
-    const generations = (this.generations = new VolumeGenerations(platform, this.memberDirectory, this.log));
+    const generations = (this.generations = new VolumeRollbackDetector(
+      platform,
+      this.memberDirectory,
+      this.log,
+    ));
     const { peerConnections } = settings.limits ?? UNLIMITED_PROCESS;
-    this.relay = new Relay({
+    this.relay = new TunnelRelay({
       network,
       users: this.users,
       acceptsUser: (login) => this.exchange.acceptsUser(login),
@@ -215,7 +219,7 @@ export class Member {
     this.partitionGuard = new PartitionGuard(schedule, peers, settings.downAfterMs, this.log, (error) =>
       this.stop(error),
     );
-    this.departure = new DepartureController(this.memberDirectory, this.log);
+    this.departure = new MemberRemovalController(this.memberDirectory, this.log);
     this.servers = new (isSharded(settings.list) ? ShardServers : SingleServer)({
       ...context,
       users,
@@ -229,7 +233,7 @@ export class Member {
       lastResponseAtMs: (name) => peers.lastResponseAtMs(name),
       onFailure: (error) => this.stop(error),
     });
-    this.formationController = new FormationController(
+    this.formationController = new GroupFormationController(
       { ...context, peers, repair: this.repair, unlistedMembers: this.exchange.unlistedMembers },
       { onConflict: (error) => this.stop(error) },
     );

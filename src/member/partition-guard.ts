@@ -5,7 +5,7 @@ import type { Logger } from '../base/log/logger.js';
 import type { Proxy } from '../proxy/proxy.js';
 import { majorityOf } from '../failover/vote-count.js';
 import type { GroupView } from './decisions/group-view.js';
-import { ConditionTimer } from './model/condition-timer.js';
+import { StatusConditionTimer } from './model/status-condition-timer.js';
 import type { ServeError } from './model/errors.js';
 import { listenErrorHandler } from './components/proxy.js';
 import type { Deadlines } from './model/reconcile-scheduler.js';
@@ -13,7 +13,7 @@ import type { Peers } from './peers/peers.js';
 import { ELECTION_MS, HEARTBEAT_MS } from './timeouts.js';
 
 export class PartitionGuard {
-  private readonly conditionTimer: ConditionTimer<'minority' | 'apart'>;
+  private readonly conditionTimer: StatusConditionTimer<'minority' | 'apart'>;
 
   /** @param onFailure called if the client port cannot be reopened */
   constructor(
@@ -23,7 +23,7 @@ export class PartitionGuard {
     private readonly log: Logger,
     private readonly onFailure: (error: ServeError) => void,
   ) {
-    this.conditionTimer = new ConditionTimer(deadlines);
+    this.conditionTimer = new StatusConditionTimer(deadlines);
   }
 
   /** A failover among members that can reach each other closes no connection. */

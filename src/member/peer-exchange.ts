@@ -4,23 +4,23 @@ import { ReplyError } from '../client/reply.js';
 import { isError } from '../base/platform/is-error.js';
 import type { Proxy } from '../proxy/proxy.js';
 import type { AccessCoordinator } from './access/access-coordinator.js';
-import { FileUsers } from './access/file-users.js';
-import type { Ledger } from './access/ledger.js';
+import { ConfigFileUsers } from './access/config-file-users.js';
+import type { ConfigLedger } from './access/config-ledger.js';
 import type { Passwords } from './access/passwords.js';
 import { isGroupUser, withoutSecrets } from './access/proxy-users.js';
-import { membersIn } from './access/secret-controller.js';
-import type { VolumeGenerations } from './admission/volume-generations.js';
+import { membersIn } from './access/secret-rotation-controller.js';
+import type { VolumeRollbackDetector } from './admission/volume-rollback-detector.js';
 import type { GroupView } from './decisions/group-view.js';
 import type { MemberDirectory } from './directory/member-directory.js';
 import { firstKeyring, stampOf } from './model/keyring.js';
-import type { ShardId } from './model/layout.js';
+import type { ShardId } from './model/shard-layout.js';
 import { addressOf, serverName, type MemberName } from './model/member-list.js';
-import type { Report } from './model/report.js';
-import { routingOf } from './model/routing.js';
+import type { Report } from './model/status-report.js';
+import { routingOf } from './model/proxy-routing.js';
 import type { ReconcileScheduler } from './model/reconcile-scheduler.js';
 import type { Machine, MemberSettings } from './model/settings.js';
 import { GroupSlowLog } from './model/slow-log.js';
-import type { UserLogin, InternalUsers } from './model/users.js';
+import type { UserLogin, InternalUsers } from './model/internal-users.js';
 import { authorizeRequest, type Authorization, type Grant } from './peers/authorization.js';
 import type { RequestHandler, Subscription } from './peers/peer-port.js';
 import { ProxyLatencies } from './peers/proxy-latencies.js';
@@ -34,7 +34,7 @@ import {
   type Topic,
 } from './peers/protocol.js';
 import { UnlistedMembers } from './peers/unlisted-members.js';
-import { ReportPublisher } from './report-publisher.js';
+import { StatusReportPublisher } from './status-report-publisher.js';
 import { PEER_TIMEOUT_MS } from './timeouts.js';
 
 interface PeerExchangeContext {
@@ -44,10 +44,10 @@ interface PeerExchangeContext {
   readonly memberDirectory: MemberDirectory;
   readonly users: InternalUsers;
   readonly passwords: Passwords;
-  readonly ledger: Ledger;
+  readonly ledger: ConfigLedger;
   readonly accessCoordinator: AccessCoordinator;
   readonly peers: Peers;
-  readonly generations: VolumeGenerations;
+  readonly generations: VolumeRollbackDetector;
   readonly schedule: ReconcileScheduler;
 }
 
@@ -64,9 +64,9 @@ interface PeerExchangeOwner {
 export class PeerExchange {
   readonly unlistedMembers: UnlistedMembers;
   readonly slowLog: GroupSlowLog;
-  readonly fileUsers: FileUsers;
+  readonly fileUsers: ConfigFileUsers;
   private readonly waits: ProxyLatencies;
-  private readonly publisher: ReportPublisher;
+  private readonly publisher: StatusReportPublisher;
   /** Counts the merges of peers' ledgers. Each is pushed to subscribers, because a moved cursor can reveal diverged ledgers. */
   private ledgerMerges = 0;
 
@@ -74,10 +74,10 @@ export class PeerExchange {
     private readonly context: PeerExchangeContext,
     private readonly owner: PeerExchangeOwner,
   ) {
-    this.publisher = new ReportPublisher(context.schedule, (topic) => owner.push(topic));
+    this.publisher = new StatusReportPublisher(context.schedule, (topic) => owner.push(topic));
     this.unlistedMembers = new UnlistedMembers(context.machine.platform.clock);
     this.slowLog = new GroupSlowLog(context.settings.self, context.runId);
-    this.fileUsers = new FileUsers(context.machine.platform, context.settings, context.ledger);
+    this.fileUsers = new ConfigFileUsers(context.machine.platform, context.settings, context.ledger);
     this.waits = new ProxyLatencies(context.machine.platform.clock, context.runId);
   }
 

@@ -13,22 +13,22 @@ import type { ProxyLatencyTracker } from '../proxy/latencies.js';
 import { shortId } from '../replication/dataset/identity.js';
 import { Passwords } from './access/passwords.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
-import { newestOf } from './decisions/announcement.js';
-import { otherDatasetCondition, mayServe } from './decisions/empty-start.js';
+import { newestOf } from './decisions/master-announcement.js';
+import { otherDatasetCondition, mayServe } from './decisions/empty-start-guard.js';
 import { SidecarDatasetFile } from './directory/sidecar-dataset-file.js';
-import { ConditionTimer } from './model/condition-timer.js';
+import { StatusConditionTimer } from './model/status-condition-timer.js';
 import type { Contact, Contacts } from './model/peer-contact.js';
-import { datasetIdOf, isWithheld } from './model/dataset.js';
+import { datasetIdOf, isWithheld } from './model/dataset-identity.js';
 import type { ServeError } from './model/errors.js';
 import { firstKeyring, isLater, type Keyring } from './model/keyring.js';
 import { addressOf, type MemberName } from './model/member-list.js';
-import { waiting, waitingFor, type MemberCondition } from './model/conditions.js';
-import type { Report } from './model/report.js';
-import type { Routing } from './model/routing.js';
+import { waiting, waitingFor, type MemberCondition } from './model/status-conditions.js';
+import type { Report } from './model/status-report.js';
+import type { Routing } from './model/proxy-routing.js';
 import { ReconcileScheduler } from './model/reconcile-scheduler.js';
 import type { SidecarSettings, ProxyMachine } from './model/settings.js';
-import { InternalUsers, type ProxyLogins, type UserLogin } from './model/users.js';
-import { ConditionLog } from './condition-log.js';
+import { InternalUsers, type ProxyLogins, type UserLogin } from './model/internal-users.js';
+import { StatusConditionLog } from './status-condition-log.js';
 import { clusterSeeds, createGroupProxy, listenErrorHandler, notifySlowServers } from './components/proxy.js';
 import { latenciesOf } from './peers/proxy-latencies.js';
 import { Peers } from './peers/peers.js';
@@ -69,11 +69,11 @@ export class SidecarProxy {
   /** Set while the members offer a dataset that this sidecar refuses to serve. */
   private refusal: MemberCondition | null = null;
   private readonly passwords: Passwords;
-  private readonly conditions: ConditionLog;
+  private readonly conditions: StatusConditionLog;
   private readonly peers: Peers;
   private readonly addresses: KnownAddresses | null;
   private readonly schedule: ReconcileScheduler;
-  private readonly conditionTimer: ConditionTimer<'too few' | 'no master'>;
+  private readonly conditionTimer: StatusConditionTimer<'too few' | 'no master'>;
   private readonly subscribers = new Set<() => void>();
   /** Streams of all members' full reports, open only while the dashboard needs them. */
   private readonly reportStreams: Peers;
@@ -109,9 +109,9 @@ export class SidecarProxy {
     this.datasetId = this.datasetFile.read();
     this.passwords = new Passwords(platform, settings, null);
     const schedule = (this.schedule = new ReconcileScheduler(platform, () => this.reconcile()));
-    this.conditionTimer = new ConditionTimer(schedule);
+    this.conditionTimer = new StatusConditionTimer(schedule);
     this.members = settings.list.names;
-    this.conditions = new ConditionLog(schedule, machine.logOf('member'));
+    this.conditions = new StatusConditionLog(schedule, machine.logOf('member'));
     this.runId = platform.random.hex(16);
     const peersPlatform = { clock: platform.clock, timers: platform.timers, network };
     const request = (wantsSecret: boolean, waits?: ProxyLatencyTracker): PeerRequest => {

@@ -1,18 +1,18 @@
 /** The objects that the components of one proxy share. */
 import type { Credentials } from '../client/credentials.js';
 import type { Logger } from '../base/log/logger.js';
-import type { Knobs } from '../base/platform/knobs.js';
+import type { Knobs } from '../base/platform/tuning-constants.js';
 import type { Platform } from '../base/platform/platform.js';
 import type { OversizedCommands } from './cluster/oversized-commands.js';
 import type { ProxyCounters } from './counters.js';
 import type { MemoryAccount } from './framing/byte-queue.js';
-import type { Pacer } from './links/pacer.js';
-import type { InputQueue } from './paced-input.js';
+import type { BackgroundWorkPacer } from './links/background-work-pacer.js';
+import type { InputQueue } from './input-throttle.js';
 import type { ScriptStore } from './script-store.js';
 import type { LinkPool } from './servers/link-pool.js';
-import type { ServerIncarnation } from './servers/watched-server.js';
+import type { ServerIncarnation } from './servers/monitored-server.js';
 import type { CompleteSettings } from './settings.js';
-import type { TrackingPeer } from './state/tracking.js';
+import type { TrackingPeer } from './state/client-tracking.js';
 import type { LatencyHistogram } from './latencies.js';
 
 export type ProxyPlatform = Pick<
@@ -38,7 +38,7 @@ export interface ProxyContext {
   readonly clientInputs: InputQueue;
   readonly linkInputs: InputQueue;
   /** Spreads out the reconnections of idle clients that need to resume their sessions. */
-  readonly idleReconnects: Pacer;
+  readonly idleReconnects: BackgroundWorkPacer;
   /** Clients by the id that a server has reported to them, which is how CLIENT TRACKING names a client. */
   readonly clientsById: Map<number, TrackingPeer>;
   /** By server address: when the server's member last reported that it is running a slow command. */

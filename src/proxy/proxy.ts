@@ -1,23 +1,23 @@
 /** A proxy: its ports, its clients, and the routes that lead them to the servers of one Sentinel group or of one cluster. */
 import { formatAddress, type HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
-import type { StalledCommand } from '../failover/stalled-command.js';
+import type { StalledCommand } from '../failover/stalled-command-file.js';
 import type { Logger } from '../base/log/logger.js';
-import { knobsOf } from '../base/platform/knobs.js';
+import { knobsOf } from '../base/platform/tuning-constants.js';
 import type { Connection, Network, Timer } from '../base/platform/platform.js';
 import type { AcceptedClient } from './clients/accepted-client.js';
 import { ProxyClient } from './clients/proxy-client.js';
 import { commandLimitBytes, OversizedCommands } from './cluster/oversized-commands.js';
 import { ClusterClient } from './cluster/cluster-client.js';
 import { ShardMap } from './cluster/map/shard-map.js';
-import { VisibleIds } from './cluster/visible-ids.js';
+import { ClientIdMapping } from './cluster/client-id-mapping.js';
 import type { ProxyContext, ProxyPlatform } from './context.js';
 import { newCounters, type ProxyCounters } from './counters.js';
 import type { ProxyError } from './errors.js';
 import { FailureLog } from './failure-log.js';
-import { Pacer } from './links/pacer.js';
+import { BackgroundWorkPacer } from './links/background-work-pacer.js';
 import { TOO_MANY_CLIENTS } from './proxy-replies.js';
-import { InputQueue } from './paced-input.js';
+import { InputQueue } from './input-throttle.js';
 import { Ports, type Port } from './ports.js';
 import { ScriptStore } from './script-store.js';
 import { LinkPool } from './servers/link-pool.js';
@@ -46,7 +46,7 @@ export class Proxy {
   private readonly failureLog: FailureLog;
   /** The destination of the main port. */
   private servers: MasterRoute | ShardMap;
-  private readonly visibleIds = new VisibleIds();
+  private readonly visibleIds = new ClientIdMapping();
   private replicaRoute: ReplicaRoute | null = null;
   private readonly clients = new Set<AcceptedClient>();
   private ports: Ports | null = null;
@@ -94,7 +94,7 @@ export class Proxy {
       links: new LinkPool(),
       clientInputs: new InputQueue(platform),
       linkInputs: new InputQueue(platform),
-      idleReconnects: new Pacer(platform.timers),
+      idleReconnects: new BackgroundWorkPacer(platform.timers),
       clientsById: new Map(),
       busyAtMs: new Map(),
       outage: null,

@@ -1,7 +1,7 @@
 /** The settings of a proxy. */
 import type { AddressMap, HostAndPort } from '../client/address.js';
 import type { Password } from '../client/credentials.js';
-import { DEFAULT_KNOBS, type Knobs } from '../base/platform/knobs.js';
+import { DEFAULT_KNOBS, type Knobs } from '../base/platform/tuning-constants.js';
 import type { TlsServerSettings } from '../base/platform/tls.js';
 
 /** The documented settings of a proxy. Names and passwords are text, and are sent as UTF-8. */

@@ -11,9 +11,9 @@
 import { allocateBytes, copyBytes, equalBytes, withView } from '../base/resp/buffer-operations.js';
 import type { Request } from '../base/resp/request.js';
 import type { SharedBuffer } from '../base/resp/shared-buffer.js';
-import { blockCounts, shouldRelocate } from '../data/keyspace/store/blocks.js';
-import { BlockPool, isOverflow } from './block-pool.js';
-import { advance, toOffset, type Offset } from './identity.js';
+import { blockCounts, shouldRelocate } from '../data/keyspace/store/block-allocator.js';
+import { BacklogBlockPool, isOverflow } from './backlog-block-pool.js';
+import { advance, toOffset, type Offset } from './ids-and-offsets.js';
 
 /** The minimum of `repl-backlog-size`, as in Redis. */
 const MIN_BACKLOG_BYTES = 16 * 1024;
@@ -41,7 +41,7 @@ class Block {
   constructor(
     /** Offset of the first byte. */
     readonly start: number,
-    readonly pool: BlockPool,
+    readonly pool: BacklogBlockPool,
     /** The shared buffer of which the block's bytes are a view; null if they come from the pool. */
     public shared: SharedBuffer | null = null,
     bytes = pool.take(),
@@ -60,7 +60,7 @@ export class Backlog {
   private head: Block;
   private tail: Block;
   private limitBytes: number;
-  private pool: BlockPool;
+  private pool: BacklogBlockPool;
   private capacityBytes: number;
   private checkedOverflowCount = 0;
   private idleChecks = 0;
@@ -124,7 +124,7 @@ export class Backlog {
     if (this.sharedBytes > 0) this.unshare();
   }
 
-  /** See {@link BlockPool.preparePages}. A full backlog reuses its own blocks. */
+  /** See {@link BacklogBlockPool.preparePages}. A full backlog reuses its own blocks. */
   preparePages(): void {
     if (this.length < this.limitBytes) this.pool.preparePages();
   }
@@ -252,8 +252,11 @@ export class Backlog {
   }
 }
 
-function poolFor(backlogBytes: number): BlockPool {
-  return new BlockPool(Math.min(MAX_BLOCK_BYTES, Math.ceil(backlogBytes / BLOCKS_PER_BACKLOG)), backlogBytes);
+function poolFor(backlogBytes: number): BacklogBlockPool {
+  return new BacklogBlockPool(
+    Math.min(MAX_BLOCK_BYTES, Math.ceil(backlogBytes / BLOCKS_PER_BACKLOG)),
+    backlogBytes,
+  );
 }
 
 export interface StreamCursor {

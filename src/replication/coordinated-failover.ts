@@ -6,7 +6,7 @@
  */
 import type { Timer } from '../base/platform/platform.js';
 import type { Server } from '../engine/server/server.js';
-import type { Offset } from './identity.js';
+import type { Offset } from './ids-and-offsets.js';
 import type { ReplicaSession } from './master/replica-session.js';
 import type { Replicas } from './master/replicas.js';
 

@@ -3,7 +3,7 @@
  * changes them.
  */
 import type { Fork } from '../engine/persistence/aof/backlog-index.js';
-import type { ResumableRange } from '../failover/durable/history-offer.js';
+import type { ResumableRange } from '../failover/durable/rewind-points.js';
 import type { StreamPosition } from '../engine/persistence/snapshot/snapshot-frame.js';
 import {
   advance,
@@ -16,7 +16,7 @@ import {
   type Offset,
   type PreviousHistory,
   type ReplicationId,
-} from './identity.js';
+} from './ids-and-offsets.js';
 import { isSameHistory } from './replica/handshake.js';
 import { OutgoingStream } from './outgoing-stream.js';
 import {

@@ -1,9 +1,9 @@
 /** The replication section of INFO, with the fields of Redis 7.2 in the same order. */
-import type { MemberAddress } from '../failover/durable/group-record.js';
+import type { MemberAddress } from '../failover/durable/membership-record.js';
 import { listedValue, type InfoSection, type InfoWriter } from '../engine/server/info.js';
 import type { Server } from '../engine/server/server.js';
 import { writeGroupFields } from './group/group-info-fields.js';
-import { NO_REPLICATION_ID } from './identity.js';
+import { NO_REPLICATION_ID } from './ids-and-offsets.js';
 import { formatHistories } from './dataset/histories.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import { lagSeconds } from './master/replicas.js';

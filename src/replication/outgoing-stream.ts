@@ -11,8 +11,8 @@ import { encodeCommands } from '../base/resp/command-writer.js';
 import type { SharedBuffer } from '../base/resp/shared-buffer.js';
 import type { PropagationSink } from '../engine/server/dispatch/propagation.js';
 import { Backlog } from './backlog.js';
-import { advance, START, type Offset } from './identity.js';
-import { StreamBarriers } from './stream-barriers.js';
+import { advance, START, type Offset } from './ids-and-offsets.js';
+import { CompatibilityBarriers } from './compatibility-barriers.js';
 
 /** Lower case, as in Redis. */
 export const PING = Buffer.from('*1\r\n$4\r\nping\r\n', 'latin1');
@@ -26,7 +26,7 @@ const NONE = -1;
 
 export class OutgoingStream implements PropagationSink {
   readonly destination = 'replicas';
-  readonly barriers = new StreamBarriers();
+  readonly barriers = new CompatibilityBarriers();
   /** Called when the backlog was created, emptied or dropped. */
   onNewBacklog: () => void = () => undefined;
   /** The offset after the last PING, REPLCONF GETACK or membership record. */

@@ -7,13 +7,13 @@ import { bestAddress } from '../failover/durable/addresses.js';
 import type { SnapshotFacts } from '../engine/persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../engine/persistence/persistence.js';
 import type { StreamPosition } from '../engine/persistence/snapshot/snapshot-frame.js';
-import { BeforeRepliesRank } from '../engine/server/before-replies.js';
+import { BeforeRepliesRank } from '../engine/server/pre-reply-hooks.js';
 import type { Request } from '../base/resp/request.js';
 import type { Client } from '../engine/server/clients/client.js';
 import { INFO_ORDER } from '../engine/server/info.js';
 import type { Server } from '../engine/server/server.js';
 import { followBacklogSize } from './backlog-size.js';
-import { AcknowledgedStream } from './group/acknowledged-stream.js';
+import { WriteQuorumWait } from './group/write-quorum-wait.js';
 import { AckWaiters } from './master/ack-waiters.js';
 import { failoverCommand } from './commands/failover-command.js';
 import { roleCommands } from './commands/role-commands.js';
@@ -29,7 +29,7 @@ import { replicationDebugSubcommands } from './debug.js';
 import { DiskBacklog } from './disk-backlog/disk-backlog.js';
 import { DurableGroup } from './group/durable-group.js';
 import { SentinelAnnouncements, announceChange } from './switchover/sentinel-announcements.js';
-import { peerChecks } from './group/peer-checks.js';
+import { peerChecks } from './group/peer-reachability-checks.js';
 import { saveRole } from './group/save-role.js';
 import { GroupSwitchover } from './switchover/group-switchover.js';
 import { shutdownSwitchover, type SwitchoverStrategy } from './switchover/shutdown-switchover.js';
@@ -39,24 +39,24 @@ import { LaggingReplicas } from './master/lagging-replicas.js';
 import { Backpressure } from './group/backpressure.js';
 import { History } from './history.js';
 import type { HistoryEnd } from './dataset/histories.js';
-import { forksOf } from './identity.js';
+import { forksOf } from './ids-and-offsets.js';
 import { replicationMemory } from './replication-memory.js';
 import { replicationSection } from './info-section.js';
 import { DataLossGuard } from './data-loss-guard/data-loss-guard.js';
-import { ReportService } from './data-loss-guard/report-service.js';
-import type { Assignment } from './data-loss-guard/resync-verdict.js';
+import { DatasetReportService } from './data-loss-guard/dataset-report-service.js';
+import type { Assignment } from './data-loss-guard/resync-safety-verdict.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import type { ReplconfOptions } from './master/replica-session.js';
 import { Replicas } from './master/replicas.js';
 import { datasetAt, type Rewind } from './rewind/rewind.js';
 import { ServerRole, type ClusterNode, type DatasetDefect, type DatasetEvent } from './server-role.js';
-import { StreamBatches } from './master/stream-batches.js';
+import { ReplicationBatcher } from './master/replication-batcher.js';
 import { SyncService } from './master/sync-service.js';
-import type { MisdirectedClients } from './misdirected-clients.js';
+import type { DemotedMasterClients } from './demoted-master-clients.js';
 import { PeriodicWork } from './periodic-work.js';
-import { TranslatedHistory } from './translated-history.js';
-import { TurnEndWork } from './turn-end-work.js';
-import type { AcknowledgedWrite } from '../engine/persistence/aof/watermark.js';
+import { TranslatedReplicationStream } from './translated-replication-stream.js';
+import { EndOfTurnFlush } from './end-of-turn-flush.js';
+import type { AcknowledgedWrite } from '../engine/persistence/aof/fsync-watermark.js';
 import { Consistency } from './consistency/consistency.js';
 
 export interface ReplicationDependencies {
@@ -72,9 +72,9 @@ const LAST_RESORT_PRIORITY = 2 ** 31 - 1;
 export class Replication {
   readonly datasetListeners: ((event: DatasetEvent) => void)[] = [];
   readonly history: History;
-  readonly translated: TranslatedHistory;
+  readonly translated: TranslatedReplicationStream;
   readonly replicas: Replicas;
-  readonly batches: StreamBatches;
+  readonly batches: ReplicationBatcher;
   readonly diskBacklog: DiskBacklog;
   readonly fullSync: FullSync;
   readonly waiters: AckWaiters;
@@ -85,13 +85,13 @@ export class Replication {
   /** Set by a cluster node. */
   clusterNode: ClusterNode | null = null;
   readonly sync: SyncService;
-  readonly turnEnd: TurnEndWork;
+  readonly turnEnd: EndOfTurnFlush;
   readonly group: DurableGroup;
   /** Holds the replies of a durable group's master until a quorum has the writes. */
-  readonly acknowledged: AcknowledgedStream;
+  readonly acknowledged: WriteQuorumWait;
   readonly backpressure: Backpressure;
   readonly consistency: Consistency;
-  readonly reports: ReportService;
+  readonly reports: DatasetReportService;
   readonly guard: DataLossGuard;
 
   readonly aof: Persistence['aof'];
@@ -104,7 +104,7 @@ export class Replication {
     const { server, persistence } = dependencies;
     this.server = server;
     this.aof = persistence.aof;
-    this.turnEnd = new TurnEndWork(server, this);
+    this.turnEnd = new EndOfTurnFlush(server, this);
     this.periodicWork = new PeriodicWork(server, this);
     const { turnEnd } = this;
     const { random } = server.platform;
@@ -115,10 +115,10 @@ export class Replication {
     );
     this.replicas = new Replicas(server, () => turnEnd.signalProgress());
     this.replicas.guard(this.history);
-    this.batches = new StreamBatches(server, this.history.stream, this.replicas);
+    this.batches = new ReplicationBatcher(server, this.history.stream, this.replicas);
     server.closeListeners.push(() => this.batches.close());
     this.diskBacklog = new DiskBacklog(server, this.aof, this.history, this.replicas, () => this.group);
-    this.translated = new TranslatedHistory(server, this.replicas, turnEnd.onStreamAppended);
+    this.translated = new TranslatedReplicationStream(server, this.replicas, turnEnd.onStreamAppended);
     this.guard = new DataLossGuard({
       server,
       persistence,
@@ -130,7 +130,7 @@ export class Replication {
       unloadedPosition: () => this.rewind.unloadedPosition,
       onIdle: () => this.role?.link.retryNow(),
     });
-    this.reports = new ReportService(server, persistence, this.history, this.replicas, this.guard);
+    this.reports = new DatasetReportService(server, persistence, this.history, this.replicas, this.guard);
     this.serverRole = new ServerRole({
       server,
       persistence,
@@ -151,7 +151,7 @@ export class Replication {
         for (const listener of this.datasetListeners) listener(event);
       },
     });
-    this.acknowledged = new AcknowledgedStream(server, this.history, this.replicas);
+    this.acknowledged = new WriteQuorumWait(server, this.history, this.replicas);
     this.backpressure = new Backpressure(server, this.history.stream, this.replicas, this.acknowledged);
     this.waiters = new AckWaiters(server, this.replicas, persistence.aof, () => turnEnd.requestAcks());
     server.divergenceListeners.push(() => {
@@ -207,7 +207,7 @@ export class Replication {
     if (server.config.values.replicaof !== null) this.serverRole.effects.beginReplica();
   }
 
-  get misdirectedClients(): MisdirectedClients {
+  get misdirectedClients(): DemotedMasterClients {
     return this.serverRole.effects.misdirectedClients;
   }
 

@@ -14,17 +14,17 @@ import type { DurableGroup } from './group/durable-group.js';
 import { FormerMasterClients } from './group/former-master-clients.js';
 import { groupIntroduction } from './group/replconf-handlers.js';
 import type { History } from './history.js';
-import { NO_REPLICATION_ID, parseReplicationId, toOffset, type Offset } from './identity.js';
+import { NO_REPLICATION_ID, parseReplicationId, toOffset, type Offset } from './ids-and-offsets.js';
 import type { DataLossGuard, ShardFacts } from './data-loss-guard/data-loss-guard.js';
-import type { Assignment } from './data-loss-guard/resync-verdict.js';
+import type { Assignment } from './data-loss-guard/resync-safety-verdict.js';
 import type { Replicas } from './master/replicas.js';
 import type { MasterIdentity } from './replica/handshake.js';
-import { beginLoadAsConfigured } from './replica/load-method.js';
+import { beginLoadAsConfigured } from './replica/snapshot-load-method.js';
 import { ReplicaRole, type ResumePoint } from './replica/replica-role.js';
 import type { BeginSnapshotLoad } from './replica/snapshot-load.js';
 import { Rewind } from './rewind/rewind.js';
-import { RoleEffects } from './role-effects.js';
-import type { TranslatedHistory } from './translated-history.js';
+import { RoleDependentBehavior } from './role-dependent-behavior.js';
+import type { TranslatedReplicationStream } from './translated-replication-stream.js';
 
 /**
  * `synchronised`: a replica's dataset is now that of its master. `given-up`: the replica has discarded its dataset for a snapshot of the
@@ -58,7 +58,7 @@ export interface ServerRoleContext {
   readonly server: Server;
   readonly persistence: Persistence;
   readonly history: History;
-  readonly translated: TranslatedHistory;
+  readonly translated: TranslatedReplicationStream;
   readonly replicas: Replicas;
   readonly group: () => DurableGroup;
   readonly failover: () => CoordinatedFailover;
@@ -70,7 +70,7 @@ export interface ServerRoleContext {
 }
 
 export class ServerRole {
-  readonly effects: RoleEffects;
+  readonly effects: RoleDependentBehavior;
   readonly formerClients: FormerMasterClients;
   readonly rewind: Rewind;
   private readonly beginLoad: BeginSnapshotLoad;
@@ -81,7 +81,13 @@ export class ServerRole {
 
   constructor(private readonly context: ServerRoleContext) {
     const { server, persistence, history, replicas } = context;
-    this.effects = new RoleEffects(server, history, replicas, persistence.aof, () => this.replicaRole);
+    this.effects = new RoleDependentBehavior(
+      server,
+      history,
+      replicas,
+      persistence.aof,
+      () => this.replicaRole,
+    );
     this.formerClients = new FormerMasterClients(server);
     const loadContext = { server, persistence, detachReplicas: () => this.detachReplicas() };
     this.beginLoad = beginLoadAsConfigured(loadContext);

@@ -1,5 +1,5 @@
 /** Detects two common mistakes in `sentinel.conf`: a loopback address for the master, and generated lines from another machine. */
-import { isLocalMachineHost } from '../base/platform/numeric-address.js';
+import { isLocalMachineHost } from '../base/platform/ip-address.js';
 import type { Hello } from './hello-message.js';
 import { joinHostPort } from './instances/address.js';
 import type { InfoReport } from './instances/info-report.js';

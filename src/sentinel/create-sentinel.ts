@@ -11,7 +11,7 @@ import { readConfiguration } from './configuration/configuration.js';
 import { PasswordFiles } from './configuration/password-files.js';
 import { restoreUnverifiedPeers, unverifiedPeerLines } from './configuration/unverified-peers.js';
 import { sentinelInfoSection } from './info-section.js';
-import { defaultPeriods } from './periods.js';
+import { defaultPeriods } from './timing-parameters.js';
 import { Sentinel } from './sentinel.js';
 
 export interface CreateSentinelOptions {

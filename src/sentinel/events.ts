@@ -5,10 +5,10 @@
  * A step of a failover is a {@link FailoverOccurrence}, any other event a {@link SentinelOccurrence}. Texts that Redis
  * Sentinel does not have follow a `#`, like its `#quorum`.
  */
-import { describeChain } from '../failover/early-suspicion.js';
+import { describeChain } from '../failover/early-failure-detection.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { AbortReason, FailoverOccurrence, HoldReason, NamedRefusal } from '../failover/events.js';
-import type { PeerReference } from '../failover/identity.js';
+import type { PeerReference } from '../failover/node-ids.js';
 import { describeRefusal } from '../failover/replica-ranking.js';
 import type { LineLevel } from '../base/log/levels.js';
 import { NO_DISCLOSURE, type Disclosure } from './configuration/persistent-state.js';

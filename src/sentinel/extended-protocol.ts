@@ -7,7 +7,7 @@
  */
 import { infoFields } from '../client/info.js';
 import type { Epoch } from '../failover/epoch.js';
-import type { NodeId } from '../failover/identity.js';
+import type { NodeId } from '../failover/node-ids.js';
 import { NO_DISCLOSURE, type Disclosure } from './configuration/persistent-state.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';

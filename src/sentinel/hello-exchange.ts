@@ -1,9 +1,9 @@
 /**
  * Sends and receives hello messages. With them the sentinels of a master discover each other and adopt the
- * configuration with the greatest epoch. Hellos are not authenticated, so sender-checks.ts, peer-logins.ts and address-checks.ts verify what is
+ * configuration with the greatest epoch. Hellos are not authenticated, so hello-sender-checks.ts, peer-authentication.ts and hello-address-checks.ts verify what is
  * new in them.
  */
-import { isLoopbackHost, isNumericAddress } from '../base/platform/numeric-address.js';
+import { isLoopbackHost, isNumericAddress } from '../base/platform/ip-address.js';
 import type { User } from '../engine/server/acl/user.js';
 import { HELLO_CHANNEL } from '../engine/server/hello-channel.js';
 import { formatHello, parseHello, type Hello } from './hello-message.js';
@@ -13,7 +13,7 @@ import { isRemote } from './instances/loopback.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer, PeerTrust } from './instances/peer.js';
 import type { Replica } from './instances/replica.js';
-import { serverHelloGapMs } from './periods.js';
+import { serverHelloGapMs } from './timing-parameters.js';
 import type { Sentinel } from './sentinel.js';
 
 /** A new peer's probation lasts for this many hello periods. */

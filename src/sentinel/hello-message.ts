@@ -5,7 +5,7 @@
  * invalid epoch makes a hello malformed, so it cannot spread.
  */
 import { parseEpoch, type Epoch } from '../failover/epoch.js';
-import { toNodeId, type NodeId } from '../failover/identity.js';
+import { toNodeId, type NodeId } from '../failover/node-ids.js';
 import { parsePort } from './instances/address.js';
 
 /**

@@ -6,7 +6,7 @@ import { minOf } from '../base/platform/arrays.js';
 import type { ChildExit, Clock, Processes, Timer, Timers } from '../base/platform/platform.js';
 import { textFromBytes } from '../base/resp/ascii.js';
 import type { SentinelOccurrence } from './events.js';
-import type { Periods } from './periods.js';
+import type { Periods } from './timing-parameters.js';
 
 const MAX_QUEUED = 256;
 const MAX_RUNNING = 16;

@@ -5,7 +5,7 @@
  * time the sentinel then monitors and votes, but starts nothing.
  */
 import type { Clock } from '../base/platform/platform.js';
-import type { Periods } from './periods.js';
+import type { Periods } from './timing-parameters.js';
 
 export const TILT_HEARTBEAT_MS = 100;
 

@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { formatVoterStatus, parseVoterStatus } from '../../src/failover/durable/voter-status.js';
-import { formatRecord, parseRecord } from '../../src/failover/durable/group-record.js';
+import { formatRecord, parseRecord } from '../../src/failover/durable/membership-record.js';
 import { formatState, parseState } from '../../src/failover/durable/persistent-state.js';
 import { groupIntroduction } from '../../src/replication/group/replconf-handlers.js';
 import { BareGroup } from '../support/bare-group.js';

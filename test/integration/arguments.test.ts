@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
-import { startedProgram } from '../../src/base/platform/node/script-program.js';
+import { startedProgram } from '../../src/base/platform/node/node-script-launcher.js';
 import { GuideProject, ROOT } from '../support/documentation.js';
 import { needs, npmModulePath } from '../support/programs.js';
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { ReplyError } from '../../src/client/reply.js';
-import { LocalObserver } from '../../src/operations/monitoring/live/local-observer.js';
+import { LocalFailoverObserver } from '../../src/operations/monitoring/live/local-failover-observer.js';
 import { delay } from '../../src/base/platform/delay.js';
 import { clusterInfo } from '../../src/apps/topologies/cluster/cluster-readiness.js';
 import {
@@ -9,7 +9,7 @@ import {
   type ClusterTopologySettings,
 } from '../../src/apps/topologies/cluster/cluster-topology.js';
 import type { Member } from '../../src/apps/topologies/member.js';
-import { isPortFree } from '../../src/apps/topologies/ports/ports.js';
+import { isPortFree } from '../../src/apps/topologies/ports/port-availability.js';
 import { repeatEngine } from '../../src/apps/topologies/topology.js';
 import { waitUntil } from '../../src/apps/topologies/wait.js';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
@@ -65,7 +65,7 @@ describe.each(clusterEngines)('a cluster of %s nodes', (engine) => {
     const topology = await start({ masters: engines, replicas: engines, nodeTimeoutMs: 2000 });
     const [master, , , replica] = topology.nodes as [Member, Member, Member, Member];
     const events: string[] = [];
-    const observer = new LocalObserver(platform, topology);
+    const observer = new LocalFailoverObserver(platform, topology);
     observer.on('step', (step) => {
       const sighting = observer.observedStepOf(step);
       if (sighting !== null) events.push(`${sighting.observer} ${sighting.event}`);

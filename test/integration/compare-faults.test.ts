@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { LocalObserver } from '../../src/operations/monitoring/live/local-observer.js';
+import { LocalFailoverObserver } from '../../src/operations/monitoring/live/local-failover-observer.js';
 import { parseResults } from '../../src/apps/vedette/compare/results-file.js';
-import { nameOfColumn } from '../../src/apps/vedette/compare/column-statistics.js';
+import { nameOfColumn } from '../../src/apps/vedette/compare/topology-statistics.js';
 import { SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
@@ -23,8 +23,10 @@ async function spoilFirstElection(): Promise<void> {
     await Promise.all(sentinels.slice(1).map((each) => each.call('SENTINEL', ...request)));
   };
   // The first vote comes before the fault, so that no election can be quicker.
-  const { start } = LocalObserver.prototype;
-  vi.spyOn(LocalObserver.prototype, 'start').mockImplementation(function (this: LocalObserver) {
+  const { start } = LocalFailoverObserver.prototype;
+  vi.spyOn(LocalFailoverObserver.prototype, 'start').mockImplementation(function (
+    this: LocalFailoverObserver,
+  ) {
     return vote().then(() => start.call(this));
   });
   const patiently = { timeout: TRIALS_LIMIT_MS, interval: 200 };

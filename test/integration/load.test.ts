@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { chromium } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Load } from '../../src/operations/monitoring/load/load.js';
+import type { Load } from '../../src/operations/monitoring/load/workload-model.js';
 import { clientAt, formed } from '../support/counting-client.js';
 import { needs, pathOf } from '../support/programs.js';
 import { missingLines, outputOf } from '../support/documented-output.js';

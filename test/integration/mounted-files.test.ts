@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { startSentinelTopology, type SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { waitUntil } from '../../src/apps/topologies/wait.js';
-import { textOfReplacedFile } from '../../src/base/platform/in-place-replacement.js';
+import { textOfReplacedFile } from '../../src/base/platform/in-place-file-replacement.js';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { needs } from '../support/programs.js';
 import { RealServers } from '../support/real-servers.js';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../src/client/connection.js';
-import { isPortFree } from '../../src/apps/topologies/ports/ports.js';
+import { isPortFree } from '../../src/apps/topologies/ports/port-availability.js';
 import {
   startSentinelTopology,
   type SentinelTopology,

@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { startedProgram } from '../../src/base/platform/node/script-program.js';
+import { startedProgram } from '../../src/base/platform/node/node-script-launcher.js';
 
 const BIN = fileURLToPath(new URL('../../bin/', import.meta.url));
 const LIMIT_MS = 20_000;

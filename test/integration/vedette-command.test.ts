@@ -2,7 +2,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { isPortFree } from '../../src/apps/topologies/ports/ports.js';
+import { isPortFree } from '../../src/apps/topologies/ports/port-availability.js';
 import { FAULTS } from '../../src/apps/vedette/compare/settings.js';
 import { runVedette } from '../../src/apps/vedette/program.js';
 import { startSentinelTopology, type SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { BackupError } from '../../src/operations/backup/errors.js';
 import { readCatalog } from '../../src/operations/backup/format/catalog.js';
-import { timelineOf } from '../../src/operations/backup/format/timeline.js';
+import { timelineOf } from '../../src/operations/backup/format/restore-point-timeline.js';
 import type { SeededRandom } from '../../src/base/platform/virtual/seeded-random.js';
 import type { SimulatedWorld } from '../simulator/world/simulated-world.js';
 import { PORT } from '../support/cluster-world.js';

@@ -1,7 +1,7 @@
 /** The election on the page about replication is the one that the servers hold. */
 import { expect, test } from 'vitest';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
-import type { GroupEvent, GroupOutput } from '../../src/failover/durable/machine-types.js';
+import type { GroupEvent, GroupOutput } from '../../src/failover/durable/state-machine-types.js';
 import { codeBlocks } from '../support/documentation.js';
 import { Group } from '../support/simulated-group.js';
 

@@ -22,7 +22,7 @@ const DIRECTIVES = ['session-timeout 30', 'slowlog-max-len 1', 'acllog-max-len 1
 const LIMITS: Readonly<Record<string, number>> = {
   'ScriptCache.scripts': 500,
   'ScriptCache.evictable': 500,
-  'RecentScripts.entries': 1024,
+  'ScriptLookupCache.entries': 1024,
   'ScriptStore.evaluated': 500,
   'History.current.earlier': 64,
   'History.logged.earlier': 64,
@@ -32,11 +32,11 @@ const LIMITS: Readonly<Record<string, number>> = {
   'FailoverHistory.#steps[]': 256,
   'MonitoredMaster.dataset.ancestors': 32,
   'Replica.dataset.ancestors': 32,
-  'GroupLineage.origins': 32,
+  'ReplicationIdLineage.origins': 32,
   'OwnershipRecords.lastMoves': 2048,
 };
 /** These follow the cached scripts, or a window of time. */
-const DEPENDENT = /^(?:Closure\.|EncodedCall\.|LinkHistory\.probes$|ForgottenNodes\.|ChunkPool\.)/;
+const DEPENDENT = /^(?:Closure\.|EncodedCall\.|LinkProbeHistory\.probes$|ForgottenNodes\.|ChunkPool\.)/;
 /** A proxy asks the nodes in turn, so it needs some minutes until it has a connection to each. */
 const WARM_UP_MS = 120_000;
 

@@ -9,7 +9,7 @@ import { ClusterView } from '../../src/cluster/view/cluster-view.js';
 import { KnownNode } from '../../src/cluster/view/node.js';
 import { SlotSet, type Slot } from '../../src/cluster/view/slots.js';
 import { toEpoch, type Epoch } from '../../src/failover/epoch.js';
-import { toNodeId } from '../../src/failover/identity.js';
+import { toNodeId } from '../../src/failover/node-ids.js';
 import { TestServer } from './test-server.js';
 
 /** A valid node id that begins with `name`. */

@@ -1,5 +1,5 @@
 /** Observations of invented trials, for tests of the analysis and the reports. */
-import { eventOfMessage, stepOf } from '../../src/operations/monitoring/live/raw-events.js';
+import { eventOfMessage, stepOf } from '../../src/operations/monitoring/live/failover-event-translation.js';
 import type { Observation } from '../../src/apps/vedette/compare/trial/observation.js';
 import type { Operation } from '../../src/apps/vedette/compare/trial/operations.js';
 import {
@@ -9,8 +9,8 @@ import {
   type ProgramResult,
   type TrialResult,
 } from '../../src/apps/vedette/compare/results.js';
-import { analyse } from '../../src/apps/vedette/compare/verdict/analysis.js';
-import { budgetOf } from '../../src/apps/vedette/compare/budget.js';
+import { analyse } from '../../src/apps/vedette/compare/verdict/trial-analysis.js';
+import { budgetOf } from '../../src/apps/vedette/compare/expected-outage.js';
 import type { Durability, ElectionDelay, Fault, Mode } from '../../src/apps/vedette/compare/settings.js';
 
 export const OLD = '127.0.0.1:7000';

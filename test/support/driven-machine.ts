@@ -1,7 +1,7 @@
 /** The state machine of a durable group without a server. The test is its driver. */
 import type { VoterStatus } from '../../src/failover/durable/voter-status.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
-import type { GroupRecord } from '../../src/failover/durable/group-record.js';
+import type { GroupRecord } from '../../src/failover/durable/membership-record.js';
 import { storedTerm } from '../../src/failover/durable/history-position.js';
 import { policiesOf } from '../../src/failover/durable/policies/index.js';
 import type {
@@ -11,7 +11,7 @@ import type {
   GroupOutput,
   ServerFacts,
   StartupState,
-} from '../../src/failover/durable/machine-types.js';
+} from '../../src/failover/durable/state-machine-types.js';
 import { NO_TERM } from '../../src/failover/durable/term.js';
 import { SeededRandom } from '../../src/base/platform/virtual/index.js';
 import { memberId, recordOf } from './durable-world.js';

@@ -1,8 +1,8 @@
 /** A master and replicas with a simple group in the place of the one that members agree on. */
-import type { GroupRecord } from '../../src/failover/durable/group-record.js';
+import type { GroupRecord } from '../../src/failover/durable/membership-record.js';
 import { requirementsOf } from '../../src/failover/durable/quorum.js';
 import type { MemberId } from '../../src/failover/durable/term.js';
-import type { AcknowledgingGroup } from '../../src/replication/group/acknowledged-stream.js';
+import type { AcknowledgingGroup } from '../../src/replication/group/write-quorum-wait.js';
 import type { WorldOptions } from '../../src/base/platform/virtual/index.js';
 import { ReplicationWorld, type ReplicatedServer } from './replication-world.js';
 

@@ -1,14 +1,14 @@
 /** The ledgers of three members on virtual disks, without servers and a network, and the properties that they must have. */
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import type { Assignment } from '../../src/instance/administration/changes.js';
+import type { Assignment } from '../../src/instance/administration/config-changes.js';
 import { createLogger } from '../../src/base/log/logger.js';
 import { VirtualWorld } from '../../src/base/platform/virtual/index.js';
-import { ConfigFiles } from '../../src/member/access/config-files.js';
-import { LedgerExchange } from '../../src/member/access/ledger-exchange.js';
-import { Ledger } from '../../src/member/access/ledger.js';
+import { ConfigFilePrecedence } from '../../src/member/access/config-file-precedence.js';
+import { ConfigLedgerSync } from '../../src/member/access/config-ledger-sync.js';
+import { ConfigLedger } from '../../src/member/access/config-ledger.js';
 import { checkedList, parseMemberName } from '../../src/member/model/member-list.js';
-import type { Report } from '../../src/member/model/report.js';
+import type { Report } from '../../src/member/model/status-report.js';
 
 export const LEDGER_PATH = '/data/member/changes.json';
 const HOSTS = ['a', 'b', 'c'];
@@ -66,12 +66,12 @@ export class Ledgers {
       this.disk(index).put('/data/member/member.json', '');
     const log = createLogger({ platform, level: 'nothing', file: '', role: 'P', format: 'redis' });
     const self = NAMES[index];
-    const ledger = new Ledger(platform, { directory: '/data', list: LIST, self }, log, () => undefined);
+    const ledger = new ConfigLedger(platform, { directory: '/data', list: LIST, self }, log, () => undefined);
     return {
       platform,
       ledger,
-      exchange: new LedgerExchange(ledger),
-      files: new ConfigFiles(platform.hash, self, ledger, log),
+      exchange: new ConfigLedgerSync(ledger),
+      files: new ConfigFilePrecedence(platform.hash, self, ledger, log),
     };
   }
 }

@@ -1,5 +1,5 @@
 /** Makes a bare server follow the rules of one under `vedette serve`. */
-import type { Administration } from '../../src/engine/server/administration.js';
+import type { Administration } from '../../src/engine/server/administration-hooks.js';
 
 export const PASSIVE_MEMBER: Administration = {
   isOpenToClients: true,

@@ -6,7 +6,7 @@ import type { WorldOptions } from '../../src/base/platform/virtual/index.js';
 import { Proxy } from '../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../src/proxy/settings.js';
 import { keySlot } from '../../src/base/resp/key-slot.js';
-import { GateRank } from '../../src/engine/server/dispatch/gates.js';
+import { GateRank } from '../../src/engine/server/dispatch/command-gates.js';
 import { ALL_STEPS, ownerOf, SlotOperator } from '../simulator/run/slot-move.js';
 import { moveSlotsAtomically } from '../simulator/run/atomic-slot-move.js';
 import type { SimulatedWorld } from '../simulator/world/simulated-world.js';

@@ -5,7 +5,7 @@ import { ServerConfig } from '../../src/base/config/server-config.js';
 import { runToEnd } from '../../src/engine/persistence/rdb/value-writing.js';
 import { createLogger } from '../../src/base/log/logger.js';
 import type { SnapshotFacts } from '../../src/engine/persistence/loading/keyspace-loader.js';
-import { NO_ACCESS_VALUES } from '../../src/engine/persistence/access-marks.js';
+import { NO_ACCESS_VALUES } from '../../src/engine/persistence/lru-lfu-conversion.js';
 import { RdbOutput } from '../../src/data/rdb/output.js';
 import { RdbWriter } from '../../src/engine/persistence/rdb/writer.js';
 import { Migration } from '../../src/engine/key-transfer/migration.js';

@@ -1,7 +1,7 @@
 /** Prepared reports of members without `--shards`, for the tests of pure decisions. */
 import { GroupView } from '../../src/member/decisions/group-view.js';
-import { LocalView } from '../../src/member/decisions/local-view.js';
-import type { Report } from '../../src/member/model/report.js';
+import { LocalGroupView } from '../../src/member/decisions/local-group-view.js';
+import type { Report } from '../../src/member/model/status-report.js';
 
 const NAMES = ['a:6379', 'b:6379', 'c:6379'];
 
@@ -36,6 +36,6 @@ export function reportOf(name: string, view: object | null, fields: Record<strin
 }
 
 /** The view of the first member's server. */
-export function localViewOf(...reports: Report[]): LocalView {
-  return LocalView.of(GroupView.of(reports)!)!;
+export function localViewOf(...reports: Report[]): LocalGroupView {
+  return LocalGroupView.of(GroupView.of(reports)!)!;
 }

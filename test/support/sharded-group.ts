@@ -4,7 +4,7 @@ import { listAt } from '../simulator/checkers/each-command-once.js';
 import { ServedClient } from '../simulator/serve/served-client.js';
 import { PASSWORD, type ServedWorld } from '../simulator/serve/served-world.js';
 import type { Reply } from '../../src/client/reply.js';
-import { isPlaced, shardedLayoutOf, type ShardedLayout } from '../../src/member/model/layout.js';
+import { isPlaced, shardedLayoutOf, type ShardedLayout } from '../../src/member/model/shard-layout.js';
 import { parseMemberName, shardPorts } from '../../src/member/model/member-list.js';
 import { connect, LIMIT_MS } from './served-calls.js';
 

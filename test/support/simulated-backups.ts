@@ -1,7 +1,11 @@
 /** Runs the code of backups on a virtual machine of a simulated world. */
 import { setImmediate } from 'node:timers/promises';
-import { Follower, followerSettings, FollowerReporter } from '../../src/operations/backup/following/index.js';
-import type { FollowerSettings } from '../../src/operations/backup/following/context.js';
+import {
+  ContinuousBackup,
+  followerSettings,
+  ContinuousBackupReporter,
+} from '../../src/operations/backup/following/index.js';
+import type { FollowerSettings } from '../../src/operations/backup/following/continuous-backup-context.js';
 import { openArchive } from '../../src/operations/backup/format/catalog.js';
 import { joined, type BackupLocation } from '../../src/operations/backup/backup-location.js';
 import { archiveSource } from '../../src/operations/backup/restoring/archive-source.js';
@@ -9,10 +13,10 @@ import { walk } from '../../src/operations/backup/restoring/dataset.js';
 import type { RestoreObserver, RestoreRequest } from '../../src/operations/backup/restoring/request.js';
 import { ServerRestore } from '../../src/operations/backup/restoring/server-restore.js';
 import { SlotRestore } from '../../src/operations/backup/restoring/slot-restore.js';
-import { findMasters, type Masters, type Source } from '../../src/operations/backup/taking/masters.js';
+import { findMasters, type Masters, type Source } from '../../src/operations/backup/taking/source-masters.js';
 import { takeBackup } from '../../src/operations/backup/taking/take-backup.js';
 import type { RawEntry } from '../../src/engine/persistence/rdb/entry-scanner.js';
-import type { Cipher } from '../../src/base/platform/storage.js';
+import type { Cipher } from '../../src/base/platform/backup-storage.js';
 import type { VirtualProcess, VirtualWorld } from '../../src/base/platform/virtual/index.js';
 import { ValueTypeCode } from '../../src/data/rdb/format.js';
 import { RdbInput } from '../../src/data/rdb/input.js';
@@ -91,12 +95,12 @@ export class SimulatedBackups {
   follow(source: Named, settings: Partial<FollowerSettings> = {}, machineName = '') {
     const { machine, location } = this;
     const ending = new AbortController();
-    const notes = new FollowerReporter(
+    const notes = new ContinuousBackupReporter(
       (event) => event.event === 'problem' && this.warnings.push(event.text),
     );
     const running = this.withMasters(source, async (masters) => {
       const { archive } = await openArchive(machine, location, masters.description);
-      return await new Follower({
+      return await new ContinuousBackup({
         ...followerSettings(128),
         ...settings,
         machine,

@@ -2,18 +2,24 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
-import { assess } from '../../src/operations/monitoring/model/assess.js';
+import { assess } from '../../src/operations/monitoring/model/assess-topology.js';
 import type { Status } from '../../src/operations/monitoring/model/status.js';
-import { Survey } from '../../src/operations/monitoring/reading/survey.js';
+import { TopologySurvey } from '../../src/operations/monitoring/reading/topology-survey.js';
 import { PASSWORD } from '../simulator/serve/served-world.js';
-import { targetOfMembers } from '../../src/operations/monitoring/reading/member-target.js';
+import { targetOfMembers } from '../../src/operations/monitoring/reading/member-probe-target.js';
 import { fromVersion6, toVersion6 } from '../../src/member/peers/version-6.js';
 import { settled } from '../simulation/verdict/served-experiment.js';
 import { builtRelease } from '../support/builds.mjs';
 import { THREE } from '../support/served-calls.js';
 import { MixedGroup } from './mixed-group.js';
 
-const CURRENT = { assess, Survey, targetOfMembers, decodeReport: fromVersion6, encodeReport: toVersion6 };
+const CURRENT = {
+  assess,
+  Survey: TopologySurvey,
+  targetOfMembers,
+  decodeReport: fromVersion6,
+  encodeReport: toVersion6,
+};
 const RELEASED = {} as typeof CURRENT;
 for (const path of [
   'operations/monitoring/model/assess.js',

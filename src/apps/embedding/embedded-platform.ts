@@ -7,7 +7,7 @@
  */
 import type { FailoverEvent } from '../../failover/events.js';
 import { launch } from '../../instance/launch/launch.js';
-import type { Compose, ServiceDependencies, Service } from '../../instance/launch/service.js';
+import type { Compose, ServiceDependencies, Service } from '../../instance/launch/server-lifecycle.js';
 import {
   createMemoryDisk,
   EmbeddedLinks,

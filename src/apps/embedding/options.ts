@@ -1,5 +1,12 @@
 /** The options for starting servers, sentinel topologies and clusters, and their validation. */
-import { milliseconds, port, text, integer, booleanValue, type OptionReaders } from '../../client/options.js';
+import {
+  milliseconds,
+  port,
+  text,
+  integer,
+  booleanValue,
+  type OptionReaders,
+} from '../../client/option-validation.js';
 
 /** Options of all start functions. */
 export interface CommonOptions {

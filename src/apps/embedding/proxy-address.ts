@@ -7,7 +7,7 @@ import {
   urlOf,
   type IoredisOptions,
   type NodeRedisOptions,
-} from './connection-details.js';
+} from './client-library-options.js';
 
 /** The address of a topology's proxy. Clients connect to it as to a single server, and it never changes. */
 export class ProxyAddress {

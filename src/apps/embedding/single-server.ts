@@ -2,7 +2,7 @@
 import { linesWith, serverConfiguration } from '../topologies/configuration.js';
 import { flushMasters, type Roles } from '../topologies/control/roles.js';
 import { LabError } from '../topologies/errors.js';
-import { guardSetting } from '../topologies/guards.js';
+import { guardSetting } from '../topologies/data-loss-guard-setting.js';
 import { Member } from '../topologies/member.js';
 import {
   linesOf,

@@ -10,7 +10,7 @@ import {
   booleanValue,
   type OptionReaders,
   type WithAddressList,
-} from '../../client/options.js';
+} from '../../client/option-validation.js';
 import {
   listenTls,
   serverSettingsOf,

@@ -4,7 +4,7 @@ import type { Password } from '../../client/credentials.js';
 import type { ProxyCounters } from '../../proxy/counters.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import type { ProxySettings } from '../../proxy/settings.js';
-import { localHostOf } from '../../member/addresses/listening.js';
+import { localHostOf } from '../../member/addresses/bind-addresses.js';
 
 export interface RunningProxy {
   readonly proxy: Proxy;

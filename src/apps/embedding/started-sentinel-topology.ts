@@ -6,7 +6,7 @@ import {
   nodeRedisSentinelOptions,
   type IoredisSentinelOptions,
   type NodeRedisSentinelOptions,
-} from './connection-details.js';
+} from './client-library-options.js';
 import type { TopologyEnvironment } from './topology-environment.js';
 import { ProxyAddress } from './proxy-address.js';
 import { StartedTopology } from './started-topology.js';

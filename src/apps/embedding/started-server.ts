@@ -1,7 +1,7 @@
 /** One server, for a test. */
 import type { Reply } from '../../client/reply.js';
 import type { MemberState } from '../topologies/member.js';
-import type { IoredisOptions, NodeRedisOptions } from './connection-details.js';
+import type { IoredisOptions, NodeRedisOptions } from './client-library-options.js';
 import type { TopologyEnvironment } from './topology-environment.js';
 import { SingleRoles, type SingleServer } from './single-server.js';
 import { StartedTopology } from './started-topology.js';

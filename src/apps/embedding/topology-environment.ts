@@ -2,7 +2,10 @@
  * The environment of a started topology: the platform of its members (this process or separate processes), link
  * faults, the timeline, and the resources to free at the end.
  */
-import { LocalObserver, type LocalTopology } from '../../operations/monitoring/live/local-observer.js';
+import {
+  LocalFailoverObserver,
+  type LocalTopology,
+} from '../../operations/monitoring/live/local-failover-observer.js';
 import { LinkFaults } from '../topologies/control/link-faults.js';
 import type { Roles } from '../topologies/control/roles.js';
 import { Timeline } from '../topologies/control/timeline.js';
@@ -30,7 +33,7 @@ export class TopologyEnvironment {
   private exported: { readonly directory: string; readonly files: Readonly<TlsCertificates> } | null = null;
   private readonly ports: ReservedPorts;
   private readonly closeLinks: () => void;
-  private observer: LocalObserver | null = null;
+  private observer: LocalFailoverObserver | null = null;
 
   constructor(
     private readonly base: Platform,
@@ -87,7 +90,7 @@ export class TopologyEnvironment {
 
   /** Records the steps of failovers in the timeline. For members that are separate processes. */
   observe(topology: LocalTopology): void {
-    const observer = (this.observer = new LocalObserver(this.platform, topology));
+    const observer = (this.observer = new LocalFailoverObserver(this.platform, topology));
     observer.on('step', (step) => {
       const sighting = observer.observedStepOf(step);
       if (sighting !== null) this.timeline.sighting(sighting);

@@ -11,7 +11,7 @@ import {
   urlOf,
   type IoredisOptions,
   type NodeRedisOptions,
-} from './connection-details.js';
+} from './client-library-options.js';
 
 /** A server, sentinel or cluster node. Its name, address and port never change. */
 export class TopologyMember {

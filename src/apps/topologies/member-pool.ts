@@ -4,7 +4,7 @@ import { BUS_PORT_DISTANCE } from './cluster/cluster-topology.js';
 import { serverConfiguration } from './configuration.js';
 import { Member, type MemberOptions } from './member.js';
 import { ReservedPorts } from './ports/reserved-ports.js';
-import { ProcessGuard } from './process-guard.js';
+import { OrphanProcessReaper } from './orphan-process-reaper.js';
 import type { Engine } from './programs.js';
 import { HOST, temporaryDirectory } from './topology.js';
 import { defaultLimitMs } from './wait.js';
@@ -14,7 +14,7 @@ export class MemberPool {
   readonly directory: string;
   readonly members: Member[] = [];
   private readonly ports: ReservedPorts;
-  private readonly guard: ProcessGuard;
+  private readonly guard: OrphanProcessReaper;
   private closeCount = 0;
 
   constructor(
@@ -23,7 +23,7 @@ export class MemberPool {
   ) {
     this.directory = temporaryDirectory(platform);
     this.ports = new ReservedPorts(platform);
-    this.guard = new ProcessGuard(platform.processes, this.directory);
+    this.guard = new OrphanProcessReaper(platform.processes, this.directory);
     platform.disk.makeDirectorySync(this.directory);
   }
 

@@ -11,10 +11,10 @@ import { infoFields } from '../../client/info.js';
 import type { Reply } from '../../client/reply.js';
 import type { ChildExit, ChildProcess, Platform } from '../../base/platform/platform.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
-import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/backup-storage.js';
 import { LabError } from './errors.js';
 import { valueOf } from './saved-configuration.js';
-import type { ProcessGuard } from './process-guard.js';
+import type { OrphanProcessReaper } from './orphan-process-reaper.js';
 import { nameOfEngine, programOf, type Engine, type MemberRole } from './programs.js';
 import { defaultLimitMs, waitUntil } from './wait.js';
 
@@ -37,7 +37,7 @@ export interface MemberOptions {
   /** The process runs in a session of its own, so that Ctrl-C on the terminal does not end it. */
   readonly ownSession?: boolean;
   /** Kills the member's process if this process dies first. */
-  readonly guard?: ProcessGuard;
+  readonly guard?: OrphanProcessReaper;
   /** The member's own directory. It is created if it does not exist. */
   readonly directory: string;
   /** The initial configuration. Servers and sentinels rewrite the file. */

@@ -20,7 +20,7 @@ import {
   durableGroupProblem,
 } from './durability.js';
 import { LabError } from './errors.js';
-import { guardSetting } from './guards.js';
+import { guardSetting } from './data-loss-guard-setting.js';
 import { valueOf } from './saved-configuration.js';
 import type { SavedMember, SavedSentinelTopology } from './saved-topology.js';
 import { Member } from './member.js';

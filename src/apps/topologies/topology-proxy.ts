@@ -4,7 +4,7 @@ import { createLogger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { Proxy } from '../../proxy/proxy.js';
 import type { ProxySettings } from '../../proxy/settings.js';
-import { discoveryLogins } from '../../operations/monitoring/live/local-observer.js';
+import { discoveryLogins } from '../../operations/monitoring/live/local-failover-observer.js';
 import { HOST, type Topology } from './topology.js';
 
 export interface TopologyProxy {

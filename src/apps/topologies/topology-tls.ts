@@ -8,7 +8,7 @@ import { tlsNetwork } from '../../client/tls-network.js';
 import { makeLocalCertificates } from '../../base/platform/node/certificates/local-certificates.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
 import type { TlsClientSettings, TlsServerSettings } from '../../base/platform/tls.js';
-import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/backup-storage.js';
 import { quote } from './configuration.js';
 
 /** The TLS options for clients of a topology. The names are those of Node's `tls.connect`. */

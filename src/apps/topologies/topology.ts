@@ -3,7 +3,7 @@
  * start and end.
  *
  * A topology ends the processes that it started, and no others. If this process dies before that, a {@link
- * ProcessGuard} ends them.
+ * OrphanProcessReaper} ends them.
  */
 import type { HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
@@ -12,13 +12,13 @@ import { delay } from '../../base/platform/delay.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { LabError } from './errors.js';
 import { MEMBER_NETWORK, RELAY_HOST, type FaultNetwork } from './fault-network.js';
-import type { Access } from './imported/access.js';
-import { withBlockingLines, type Sources } from './imported/blocking-lines.js';
+import type { Access } from './imported/imported-logins.js';
+import { withBlockingLines, type Sources } from './imported/config-line-diagnosis.js';
 import { valueOf } from './saved-configuration.js';
 import type { Member } from './member.js';
 import { HeldPorts } from './ports/held-ports.js';
-import { isPortFree, LAST_PORT } from './ports/ports.js';
-import { ProcessGuard } from './process-guard.js';
+import { isPortFree, LAST_PORT } from './ports/port-availability.js';
+import { OrphanProcessReaper } from './orphan-process-reaper.js';
 import type { Engine, MemberRole } from './programs.js';
 import { ReservedPorts } from './ports/reserved-ports.js';
 import { TopologyTls } from './topology-tls.js';
@@ -104,7 +104,7 @@ export abstract class Topology {
   readonly tls: TopologyTls | null;
   abstract readonly members: readonly Member[];
   /** Kills the members if this process dies. It also accepts other processes that must not outlive this one. */
-  readonly guard: ProcessGuard;
+  readonly guard: OrphanProcessReaper;
   private readonly isTemporary: boolean;
   private readonly heldPorts: HeldPorts;
   private reservedPorts: ReservedPorts | null = null;
@@ -122,7 +122,7 @@ export abstract class Topology {
     this.host = common.network?.announcedHost ?? HOST;
     this.isTemporary = common.directory === undefined;
     this.directory = platform.disk.absolutePath(common.directory ?? temporaryDirectory(platform));
-    this.guard = new ProcessGuard(platform.processes, this.isTemporary ? this.directory : null);
+    this.guard = new OrphanProcessReaper(platform.processes, this.isTemporary ? this.directory : null);
     // The guard starts before the directory is created.
     if (this.isTemporary) this.guard.open();
     this.heldPorts = new HeldPorts(platform);

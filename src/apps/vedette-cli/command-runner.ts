@@ -14,7 +14,7 @@ import { isPrintedVerbatim, readSubscriptionMessage, subscribingCommand } from '
 import { CliError } from './errors.js';
 import type { CliOptions } from './options.js';
 import { formatForTerminal, formatInvalidation, formatReply, type FormatOptions } from './reply-format.js';
-import { showStream } from './replica-output.js';
+import { showStream } from './replication-stream-printer.js';
 import { initializeConnection, connectToServer, select } from './server-connection.js';
 
 /** The outcome of a command: a reply, an error reply, or no reply. */

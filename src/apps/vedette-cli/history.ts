@@ -1,10 +1,10 @@
 /** The lines entered by the user, stored in a file between sessions. Lines with passwords are left out. */
 import type { Platform } from '../../base/platform/platform.js';
 import { splitArgs } from '../../base/resp/ascii.js';
-import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/backup-storage.js';
 import { isSensitive } from './command-kinds.js';
 import { dotFilePath } from './dot-file.js';
-import { isRepetition, strictInteger } from './leading-number.js';
+import { isRepetition, strictInteger } from './number-parsing.js';
 
 const MAX_LINES = 1000;
 const FILE_VARIABLE = 'REDISCLI_HISTFILE';

@@ -3,10 +3,10 @@ import type { Platform } from '../../base/platform/platform.js';
 import type { LineSource, Terminal } from '../../base/platform/terminal.js';
 import { isWord, splitArgs, toLowerAscii } from '../../base/resp/ascii.js';
 import type { CommandRunner } from './command-runner.js';
-import { firstOf } from './first-of.js';
+import { firstOf } from './wait-for-first-event.js';
 import { GENERAL_HELP } from './help/command-help.js';
 import type { HelpLoader } from './help/help-loader.js';
-import { isRepetition, leadingInteger, strictInteger } from './leading-number.js';
+import { isRepetition, leadingInteger, strictInteger } from './number-parsing.js';
 import type { Preferences } from './preferences.js';
 import { writeStyledText } from './styled-text.js';
 

@@ -3,7 +3,7 @@
  * and in both a password file takes precedence. Sentinels get the servers' login unless they have their own.
  */
 import type { Password } from '../../client/credentials.js';
-import { watchFiles, type ChangeLog } from '../../client/watched-files.js';
+import { watchFiles, type ChangeLog } from '../../client/credential-file-watcher.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { PasswordFileError, readPasswordFile } from '../../base/config/password-file.js';
 

@@ -2,7 +2,7 @@
 import { bytesFromText, splitArgs } from '../../base/resp/ascii.js';
 import { durationSeconds } from './durations.js';
 import { CliError } from './errors.js';
-import { leadingInteger } from './leading-number.js';
+import { leadingInteger } from './number-parsing.js';
 
 /** If several modes are given, the first one in this list runs. */
 export const MODE_NAMES = [

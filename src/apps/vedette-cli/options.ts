@@ -1,11 +1,11 @@
 /** Parses the command line of vedette-cli: redis-cli's options, up to `--` or the first argument that is not an option. */
 import type { Credentials } from '../../client/credentials.js';
-import { decodeEscaping } from '../../base/platform/escaped-bytes.js';
+import { decodeEscaping } from '../../base/platform/surrogate-escape.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 import { ClusterCommandLine } from './cluster/command-line.js';
 import { durationMs } from './durations.js';
 import { CliError } from './errors.js';
-import { leadingInteger } from './leading-number.js';
+import { leadingInteger } from './number-parsing.js';
 import { LOGIN_FLAGS, type LoginFlags } from './logins.js';
 import { ModeOptions } from './mode-options.js';
 import type { OutputMode } from './reply-format.js';

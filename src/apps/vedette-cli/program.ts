@@ -3,7 +3,7 @@ import { credentialsFromText } from '../../client/credentials.js';
 import { TlsFileError, withTlsFiles } from '../../client/tls-files.js';
 import { withoutPasswords } from '../../base/config/password-redaction.js';
 import { VEDETTE_VERSION } from '../../base/config/version.js';
-import { decodeEscaping } from '../../base/platform/escaped-bytes.js';
+import { decodeEscaping } from '../../base/platform/surrogate-escape.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { supportsEscapeCodes, type Terminal } from '../../base/platform/terminal.js';
 import { bytesFromText, isWord, splitArgs } from '../../base/resp/ascii.js';

@@ -1,7 +1,7 @@
 /** An address as a user gives it: `HOST`, `HOST:PORT`, or a URL with `redis://` or `rediss://`. Pure. */
 import { CliError } from '../vedette-cli/errors.js';
 import { isRedisUri, parseRedisUri, type UriParts } from '../vedette-cli/uri.js';
-import { decodeEscaping } from '../../base/platform/escaped-bytes.js';
+import { decodeEscaping } from '../../base/platform/surrogate-escape.js';
 
 export const LOCAL_HOST = '127.0.0.1';
 

@@ -9,7 +9,7 @@ import type { Terminal } from '../../base/platform/terminal.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 import { ServeError } from '../../member/model/errors.js';
 import { LabError } from '../topologies/errors.js';
-import { refuseRepeatedOptions } from './repeated-options.js';
+import { refuseRepeatedOptions } from './repeated-option-check.js';
 
 const OTHER_EXECUTABLES = `
 Other executables, each with its own --help:

@@ -1,7 +1,7 @@
 /** The options with which `vedette up` and `vedette compare` take the user's configuration files. */
 import { InvalidArgumentError, type Command } from 'commander';
 import { quoteArg } from '../../base/resp/ascii.js';
-import type { Screen } from './screen.js';
+import type { OutputPrinter } from './output-printer.js';
 import { wrap } from './text-layout.js';
 
 export function addConfigOption(command: Command): Command {
@@ -19,7 +19,7 @@ export function addSentinelConfigOptions(command: Command): Command {
 }
 
 /** Prints the notes to standard error, because standard output belongs to --exec or to JSON. */
-export function printNotes(screen: Screen, notes: readonly string[]): void {
+export function printNotes(screen: OutputPrinter, notes: readonly string[]): void {
   for (const note of notes) screen.error(wrap(note, 2, 0));
 }
 

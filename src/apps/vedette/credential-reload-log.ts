@@ -1,5 +1,5 @@
 /** Reports reloaded passwords and certificates for a command that has no log, and whose standard output may be JSON. */
-import type { ChangeLog } from '../../client/watched-files.js';
+import type { ChangeLog } from '../../client/credential-file-watcher.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 

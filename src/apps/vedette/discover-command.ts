@@ -15,13 +15,13 @@ import {
   SENTINEL_PORT,
   SERVER_PORT,
 } from './option-values.js';
-import { Screen } from './screen.js';
+import { OutputPrinter } from './output-printer.js';
 import { accessByAddress, type TargetFlags } from './target-flags.js';
 import { addTlsOptions, platformFor } from './tls-flags.js';
 import type { HostAndPort } from '../../client/address.js';
 import { HIGHEST_MEMBER_PORT, nameAt } from '../../member/model/member-list.js';
 import { credentialsFromText } from '../../client/credentials.js';
-import { alternativeMasterNames } from './master-names.js';
+import { alternativeMasterNames } from './master-name-suggestions.js';
 import { hasSentinel } from './instance-detection.js';
 
 interface DiscoverFlags extends TargetFlags {
@@ -70,7 +70,7 @@ export function addDiscoverCommand(
     async (address: string | undefined, flags: DiscoverFlags) => {
       if (command.args.length > 0)
         command.error('error: give an address, --sentinel or --cluster, but only one');
-      const screen = new Screen(terminal, platform, flags.json ?? false);
+      const screen = new OutputPrinter(terminal, platform, flags.json ?? false);
       const watch = flags.watch ?? false;
       const log = changeLog(platform);
       const machine = platformFor(platform, flags, log);

@@ -12,7 +12,7 @@ import type { Discovery, ResolvedMaster } from '../../client/discovery.js';
 import { reasonOf } from '../../client/errors.js';
 import { MasterDiscovery, type MasterDiscoveryOptions } from '../../client/master-discovery.js';
 import type { Platform } from '../../base/platform/platform.js';
-import type { Screen } from './screen.js';
+import type { OutputPrinter } from './output-printer.js';
 import { untilTerminationSignal } from './signals.js';
 
 export interface DiscoverSettings {
@@ -40,7 +40,7 @@ interface Presentation<Master extends ResolvedMaster> {
 /** @returns the exit status: 0, or 1 when there is no verified master */
 export function discover(
   platform: Platform,
-  screen: Screen,
+  screen: OutputPrinter,
   options: MasterDiscoveryOptions,
   settings: DiscoverSettings,
 ): Promise<number> {
@@ -57,7 +57,7 @@ export function discover(
 /** @returns the exit status: 0, or 1 when there is no verified master */
 export function discoverCluster(
   platform: Platform,
-  screen: Screen,
+  screen: OutputPrinter,
   options: ClusterDiscoveryOptions,
   settings: ClusterDiscoverSettings,
 ): Promise<number> {
@@ -82,7 +82,7 @@ export function discoverCluster(
 
 async function present<Master extends ResolvedMaster>(
   platform: Platform,
-  screen: Screen,
+  screen: OutputPrinter,
   settings: DiscoverSettings,
   discovery: Discovery<Master>,
   presentation: Presentation<Master>,
@@ -100,7 +100,7 @@ async function present<Master extends ResolvedMaster>(
 }
 
 async function printOnce<Master extends ResolvedMaster>(
-  screen: Screen,
+  screen: OutputPrinter,
   presentation: Presentation<Master>,
 ): Promise<void> {
   for (const master of await presentation.resolve()) {
@@ -111,7 +111,7 @@ async function printOnce<Master extends ResolvedMaster>(
 
 async function watch<Master extends ResolvedMaster>(
   platform: Platform,
-  screen: Screen,
+  screen: OutputPrinter,
   discovery: Discovery<Master>,
   presentation: Presentation<Master>,
 ): Promise<void> {

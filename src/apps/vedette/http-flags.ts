@@ -2,17 +2,17 @@
 import type { Command } from 'commander';
 import { readSecrets, secretFile } from '../vedette-cli/logins.js';
 import { PasswordFileError } from '../../base/config/password-file.js';
-import { watchFiles } from '../../client/watched-files.js';
+import { watchFiles } from '../../client/credential-file-watcher.js';
 import { createLogger } from '../../base/log/logger.js';
 import type { Route } from '../../operations/monitoring/web/http-server.js';
 import type { HttpListener } from '../../base/platform/http.js';
-import { isLoopbackHost } from '../../base/platform/numeric-address.js';
+import { isLoopbackHost } from '../../base/platform/ip-address.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 import { LabError } from '../topologies/errors.js';
-import { hasListener } from '../topologies/ports/ports.js';
-import { listenTlsFor, type ListenTlsFlags } from './listen-tls.js';
+import { hasListener } from '../topologies/ports/port-availability.js';
+import { listenTlsFor, type ListenTlsFlags } from './listener-tls-flags.js';
 
 export const DEFAULT_DASHBOARD_PORT = 8379;
 

@@ -7,7 +7,7 @@ import type { Credentials } from '../../client/credentials.js';
 import { reasonOf } from '../../client/errors.js';
 import { infoFields } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { REVISION_SECTION } from '../../instance/administration/access-origins.js';
+import { REVISION_SECTION } from '../../instance/administration/acl-and-config-origins.js';
 import { SENTINEL_PORT } from './option-values.js';
 
 export async function hasSentinel(

@@ -2,11 +2,11 @@
 import type { Command } from 'commander';
 import type { Platform } from '../../base/platform/platform.js';
 import type { Terminal } from '../../base/platform/terminal.js';
-import { addListenTlsOptions } from './listen-tls.js';
+import { addListenTlsOptions } from './listener-tls-flags.js';
 import { portNumber } from './option-values.js';
-import { Screen } from './screen.js';
+import { OutputPrinter } from './output-printer.js';
 import { addHttpOptions, DEFAULT_DASHBOARD_PORT } from './http-flags.js';
-import type { LoadFlags } from './status/load.js';
+import type { LoadFlags } from './status/load-command.js';
 import type { WatchFlags } from './status/watch.js';
 import { accessFrom, addTargetOptions, type TargetFlags } from './target-flags.js';
 
@@ -22,7 +22,8 @@ export function addMonitoringCommands(
   terminal: Terminal,
   onStatus: (status: number) => void,
 ): void {
-  const screenFor = ({ json }: PrintFlags): Screen => new Screen(terminal, platform, json ?? false);
+  const screenFor = ({ json }: PrintFlags): OutputPrinter =>
+    new OutputPrinter(terminal, platform, json ?? false);
 
   addTargetOptions(
     program.command('status').description('report whether a failover would work now, and what to fix'),
@@ -53,7 +54,7 @@ export function addMonitoringCommands(
     .option('--json', 'print one JSON object')
     .addHelpText('after', '\nExit status: 0 measured, 1 the search is incomplete, 2 no master answers')
     .action(async (_member: unknown, flags: PrintFlags & LoadFlags, command: Command) => {
-      const { load } = await import('./status/load.js');
+      const { load } = await import('./status/load-command.js');
       onStatus(await load(await accessFrom(platform, flags, command, 'show'), screenFor(flags), flags));
     });
 

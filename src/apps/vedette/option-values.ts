@@ -3,8 +3,8 @@ import { InvalidArgumentError } from 'commander';
 import { durationMs } from '../vedette-cli/durations.js';
 import { parseAddress, type HostAndPort } from '../../client/address.js';
 import { parseMemorySize } from '../../base/config/memory-units.js';
-import { LAST_PORT } from '../topologies/ports/ports.js';
-import { STOCK_NAMES } from '../topologies/stock-programs.js';
+import { LAST_PORT } from '../topologies/ports/port-availability.js';
+import { STOCK_NAMES } from '../topologies/stock-executables.js';
 import { parseAddressArguments } from './address-argument.js';
 
 export const SENTINEL_PORT = 26379;

@@ -4,7 +4,7 @@ import type { LoginFlags } from '../vedette-cli/logins.js';
 import type { HostAndPort } from '../../client/address.js';
 import type { LogFormat, LogLevel } from '../../base/log/logger.js';
 import { DEFAULTS, MIN_REPLICA_LAG_MS, type ProxySettings } from '../../proxy/settings.js';
-import { addListenTlsOptions } from './listen-tls.js';
+import { addListenTlsOptions } from './listener-tls-flags.js';
 import { addLoginOptions } from './login-flags.js';
 import {
   addressesWithPort,

@@ -1,7 +1,7 @@
 /** Runs `vedette` as this process, with Node's platform and the terminal. */
 import { programArguments } from '../../base/platform/node/arguments.js';
 import { createNodePlatform } from '../../base/platform/node/index.js';
-import { whyNoServers } from '../../base/platform/node/runtime.js';
+import { whyNoServers } from '../../base/platform/node/runtime-support-check.js';
 import { createNodeTerminal } from '../../base/platform/node/terminal.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';

@@ -3,21 +3,21 @@ import { Option, type Command } from 'commander';
 import { LoginSource, type LoginFlags } from '../vedette-cli/logins.js';
 import type { HostAndPort } from '../../client/address.js';
 import { credentialsFromText } from '../../client/credentials.js';
-import type { LoginArgs } from '../../operations/monitoring/reading/reading.js';
-import { DEFAULT_TIMEOUT_MS, type Target } from '../../operations/monitoring/reading/survey.js';
+import type { LoginArgs } from '../../operations/monitoring/reading/instance-responses.js';
+import { DEFAULT_TIMEOUT_MS, type Target } from '../../operations/monitoring/reading/topology-survey.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { ServeError } from '../../member/model/errors.js';
 import { addressOf, type MemberName } from '../../member/model/member-list.js';
-import type { Report } from '../../member/model/report.js';
+import type { Report } from '../../member/model/status-report.js';
 import { changeLog } from './credential-reload-log.js';
 import { addAddressOptions, membersOf } from './address-flags.js';
 import { addLoginOptions } from './login-flags.js';
 import { addressesWithPort, millisecondsFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
 import { hasSentinel, serverKind } from './instance-detection.js';
-import { targetOfMembers } from '../../operations/monitoring/reading/member-target.js';
+import { targetOfMembers } from '../../operations/monitoring/reading/member-probe-target.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
 import { invocationOf } from './command-invocation.js';
-import type { AdminCommandArgs } from '../../operations/monitoring/model/managed/admin-command-steps.js';
+import type { AdminCommandArgs } from '../../operations/monitoring/model/managed/admin-command-advice.js';
 
 export interface TargetFlags extends LoginFlags, TlsFlags {
   readonly sentinel?: readonly HostAndPort[];

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { defaultCaFile } from '../vedette-cli/tls-options.js';
 import { tlsAdvice, withTlsFiles } from '../../client/tls-files.js';
-import type { ChangeLog } from '../../client/watched-files.js';
+import type { ChangeLog } from '../../client/credential-file-watcher.js';
 import type { Platform } from '../../base/platform/platform.js';
 
 export interface TlsFlags {

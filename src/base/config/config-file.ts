@@ -9,16 +9,16 @@
 import { bytesFromText, splitArgs, textFromBytes, toLowerAscii } from '../resp/ascii.js';
 import { hasGlobCharacters, matchingPaths } from './include-paths.js';
 import type { ReadableDisk } from './include-paths.js';
-import { textOfReplacedFile } from '../platform/in-place-replacement.js';
+import { textOfReplacedFile } from '../platform/in-place-file-replacement.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import { ConfigFileError, ConfigFileUnreadable } from './errors.js';
 import type { ConfigLine } from './errors.js';
-import { NOT_UTF8, isUtf8, textOfFile } from './file-text.js';
-import { newerLineProblem } from './newer-directives.js';
+import { NOT_UTF8, isUtf8, textOfFile } from './config-file-decoding.js';
+import { newerLineProblem } from './unsupported-directives.js';
 import { ANNOTATION, trimLine } from './rewriter.js';
 import { directiveNameOf } from './server-config.js';
 import type { ServerConfig } from './server-config.js';
-import { findConflict } from './conflicts.js';
+import { findConflict } from './directive-conflicts.js';
 import { DIRECTIVES } from './directives/index.js';
 import type { DirectiveName } from './directives/index.js';
 

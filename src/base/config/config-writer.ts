@@ -7,13 +7,13 @@
  */
 
 import { modeForReplacing } from '../platform/file-modes.js';
-import { textOfReplacedFile } from '../platform/in-place-replacement.js';
+import { textOfReplacedFile } from '../platform/in-place-file-replacement.js';
 import type { Disk } from '../platform/platform.js';
 import { toLowerAscii } from '../resp/ascii.js';
 import { systemErrorText } from '../platform/system-errors.js';
 import { rewriteConfigText } from './rewriter.js';
 import type { OptionOfLine } from './rewriter.js';
-import { textOfFile } from './file-text.js';
+import { textOfFile } from './config-file-decoding.js';
 import { directiveNameOf } from './server-config.js';
 import type { ConfigMode, ServerConfig } from './server-config.js';
 

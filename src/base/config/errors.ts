@@ -1,7 +1,7 @@
 /** Errors in the configuration that end the start. Each message tells the user what to correct. */
 
 import { textFromBytes } from '../resp/ascii.js';
-import { isUtf8 } from './file-text.js';
+import { isUtf8 } from './config-file-decoding.js';
 import { withoutPasswords } from './password-redaction.js';
 import { REDIS_VERSION } from './version.js';
 

@@ -1,9 +1,9 @@
 /** The one reader of password files. Each line is a password, and the first one is the preferred one. */
 import type { Logger } from '../log/logger.js';
-import { decodeEscaping } from '../platform/escaped-bytes.js';
+import { decodeEscaping } from '../platform/surrogate-escape.js';
 import type { Disk } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
-import { textOfFile } from './file-text.js';
+import { textOfFile } from './config-file-decoding.js';
 
 export class PasswordFileError extends Error {
   override readonly name = 'PasswordFileError';

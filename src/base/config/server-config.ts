@@ -12,7 +12,7 @@ import { matchesGlob } from '../resp/glob.js';
 import { bytesFromText, textFromBytes, toLowerAscii } from '../resp/ascii.js';
 import type { Processes } from '../platform/platform.js';
 import { systemErrorText } from '../platform/system-errors.js';
-import { findConflict } from './conflicts.js';
+import { findConflict } from './directive-conflicts.js';
 import { DIRECTIVES } from './directives/index.js';
 import type { ConfigValues, DirectiveName } from './directives/index.js';
 import { accepted, refused } from './directive.js';

@@ -2,7 +2,7 @@
  * The value types that most directives use, as functions that create a directive: yesNo, integer, octal, memory,
  * memoryOrPercent, text, choice. The error texts are Redis's, because tests and users search for them.
  *
- * Types for only one or two directives are in special-types.ts.
+ * Types for only one or two directives are in special-directive-types.ts.
  */
 
 import { isWord, quoteBytes, toLowerAscii } from '../resp/ascii.js';

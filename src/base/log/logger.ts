@@ -9,7 +9,7 @@ import type { Platform } from '../platform/platform.js';
 import { bytesFromText, textFromBytes } from '../resp/ascii.js';
 import { LogDestination, type LogFormat, type RoleCharacter } from './destination.js';
 import { LEVEL_NUMBERS, type LineLevel, type LogLevel } from './levels.js';
-import { oneLine } from './one-line.js';
+import { oneLine } from './newline-escaping.js';
 import type { TimestampFormat } from './timestamp.js';
 import { withoutUserData } from './user-data-redaction.js';
 

@@ -1,5 +1,5 @@
 /** Collects the frames of a shared link, and writes them together. */
-import type { Knobs } from '../platform/knobs.js';
+import type { Knobs } from '../platform/tuning-constants.js';
 import type { Connection } from '../platform/platform.js';
 import {
   allocateBytes,

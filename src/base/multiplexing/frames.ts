@@ -2,7 +2,7 @@
  * The frames of a shared link. A frame begins with eight bytes: the number of its virtual connection (four), its kind (one) and a
  * size (three), in network order. Only `Open` and `Data` have a payload, of that size.
  */
-import { DEFAULT_KNOBS } from '../platform/knobs.js';
+import { DEFAULT_KNOBS } from '../platform/tuning-constants.js';
 import { allocateBytes, copyBytes, viewOf } from '../resp/buffer-operations.js';
 
 export const enum Frame {

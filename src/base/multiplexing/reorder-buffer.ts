@@ -2,9 +2,9 @@
  * Buffers the input of a virtual connection that has arrived out of order, by overtaking earlier input on another subflow. The connection's
  * window limits the amount.
  */
-import { DEFAULT_KNOBS } from '../platform/knobs.js';
+import { DEFAULT_KNOBS } from '../platform/tuning-constants.js';
 import { MAX_WINDOW_BYTES } from './frames.js';
-import { Inbox, type MemoryAccount } from './inbox.js';
+import { ReceiveBuffer, type MemoryAccount } from './receive-buffer.js';
 import { SUBFLOW_COUNT } from './subflow.js';
 
 /**
@@ -18,7 +18,7 @@ const BLOCK_BYTES = 256;
 export interface Run {
   readonly subflowIndex: number;
   readonly position: number;
-  readonly bytes: Inbox;
+  readonly bytes: ReceiveBuffer;
   endsWithClose: boolean;
 }
 
@@ -34,7 +34,7 @@ export class ReorderBuffer {
 
   /** Returns false for more runs than a sender can have in flight. */
   begin(subflowIndex: number, position: number): boolean {
-    const bytes = new Inbox(this.account, BLOCK_BYTES);
+    const bytes = new ReceiveBuffer(this.account, BLOCK_BYTES);
     this.runs[subflowIndex].push({ subflowIndex, position, bytes, endsWithClose: false });
     return ++this.count <= MAX_RUNS;
   }

@@ -2,11 +2,11 @@
  * Carries many virtual connections over one real one, so that the commands of many clients cross the kernel together. Both ends use
  * this class. docs/internals/proxy.md describes the protocol.
  */
-import { knobsOf, type Knobs } from '../platform/knobs.js';
+import { knobsOf, type Knobs } from '../platform/tuning-constants.js';
 import type { Connection, ConnectionHandler, Platform, Timer } from '../platform/platform.js';
 import { allocateBytes, copyBytes, withView } from '../resp/buffer-operations.js';
 import { MAX_CONNECTION_NUMBER, MAX_ADDRESS_BYTES, type FrameHandler } from './frames.js';
-import type { MemoryAccount } from './inbox.js';
+import type { MemoryAccount } from './receive-buffer.js';
 import { Subflow, SUBFLOW_COUNT } from './subflow.js';
 import { VirtualConnection } from './virtual-connection.js';
 

@@ -3,7 +3,7 @@
  * (head-of-line blocking). A link therefore sends long output on additional connections, chosen by size, which the network queues
  * separately.
  */
-import type { Knobs } from '../platform/knobs.js';
+import type { Knobs } from '../platform/tuning-constants.js';
 import type { Connection } from '../platform/platform.js';
 import { FrameWriter } from './frame-writer.js';
 import { FrameReader, type FrameHandler } from './frames.js';

@@ -8,7 +8,7 @@ import { IGNORING_HANDLER } from '../platform/ignoring-handler.js';
 import type { Connection } from '../platform/platform.js';
 import { ReorderBuffer } from './reorder-buffer.js';
 import { MAX_WINDOW_BYTES, POSITION_MASK } from './frames.js';
-import { Inbox } from './inbox.js';
+import { ReceiveBuffer } from './receive-buffer.js';
 import type { SharedLink } from './shared-link.js';
 import { subflowIndexFor, type Subflow } from './subflow.js';
 
@@ -56,7 +56,7 @@ export class VirtualConnection implements Connection {
   private consumedBytes = 0;
   private firstConsumedAtMs = 0;
   private isPaused = false;
-  private inbox: Inbox | null = null;
+  private inbox: ReceiveBuffer | null = null;
   /** The subflow that brings the next input, and the position of that input. */
   private inputIndex = 0;
   private inputPosition = 0;
@@ -276,7 +276,7 @@ export class VirtualConnection implements Connection {
     this.inputPosition = (this.inputPosition + end - start) & POSITION_MASK;
     if (this.phase !== Phase.Open) return;
     if (this.isPaused || this.inbox !== null)
-      (this.inbox ??= new Inbox(this.link.memory)).append(bytes, start, end);
+      (this.inbox ??= new ReceiveBuffer(this.link.memory)).append(bytes, start, end);
     else this.deliver(this.link.viewOfInput(bytes, start, end));
   }
 

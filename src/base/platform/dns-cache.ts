@@ -5,7 +5,7 @@
  * an outage of the name server is not an outage of the server behind the name. An address book supplies the addresses of names that this
  * process has never resolved.
  */
-import { isLinkLocal, isNumericAddress } from './numeric-address.js';
+import { isLinkLocal, isNumericAddress } from './ip-address.js';
 import type { AddressBook, Clock, Network, Resolution, ResolveCallback, Timer, Timers } from './platform.js';
 
 /** Queries the system's resolver. It calls back once, asynchronously, with an error or with at least one address. */

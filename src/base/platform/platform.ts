@@ -9,7 +9,7 @@
  * queue would decide the order.
  */
 
-import type { Knobs } from './knobs.js';
+import type { Knobs } from './tuning-constants.js';
 import type { TlsChecks, TlsClientSettings, TlsError, TlsServerSettings } from './tls.js';
 
 /** The clocks. During a simulated event both stand still. */
@@ -346,7 +346,7 @@ export interface Disk {
    * Replaces a file. After a crash at any moment the file has either the whole old or the whole new content: temporary
    * file in the same directory, write, fsync, chmod, rename, fsync of the directory.
    *
-   * If the system refuses a rename onto the file, a text is replaced in place (in-place-replacement.ts), and the file
+   * If the system refuses a rename onto the file, a text is replaced in place (in-place-file-replacement.ts), and the file
    * keeps its mode. `textOfReplacedFile` reads the file that a crash during this leaves. A file must not be replaced by
    * two callers at the same time.
    */

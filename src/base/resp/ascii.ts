@@ -4,7 +4,7 @@
  * JavaScript's own `toLowerCase`, `trim`, `Number`, `\s` and `/i` follow Unicode and would change bytes such as 0xB5,
  * 0xDF or 0xA0. Bytes from clients must therefore use only the functions of this file and of numbers.ts.
  */
-import { encodeUnescaping } from '../platform/escaped-bytes.js';
+import { encodeUnescaping } from '../platform/surrogate-escape.js';
 import { StringBuilder } from './string-builder.js';
 
 const UPPER_A = 65;

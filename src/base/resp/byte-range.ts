@@ -1,6 +1,6 @@
 /** A reusable reference to some bytes: to a range of another buffer, or to a text or number in a buffer of its own. */
 import { allocateBytes, NO_BYTES, writeLatin1 } from './buffer-operations.js';
-import { integerLength, writeDouble, writeInteger } from './number-bytes.js';
+import { integerLength, writeDouble, writeInteger } from './in-buffer-numbers.js';
 
 const INLINE_BYTES = 4096;
 

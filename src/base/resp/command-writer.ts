@@ -1,6 +1,12 @@
 /** Encodes commands as RESP, one after the other, in a buffer that grows. */
 import { allocateBytes, copyBytes, NO_BYTES, writeLatin1 } from './buffer-operations.js';
-import { integerLength, MAX_HEADER_BYTES, writeHeader, writeInteger, writeLineEnd } from './number-bytes.js';
+import {
+  integerLength,
+  MAX_HEADER_BYTES,
+  writeHeader,
+  writeInteger,
+  writeLineEnd,
+} from './in-buffer-numbers.js';
 import { copyPayload, type Payload } from './pubsub-payload.js';
 import { Request } from './request.js';
 import { MAX_BUFFER_BYTES } from './string-limits.js';

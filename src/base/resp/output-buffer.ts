@@ -14,7 +14,7 @@ import {
   writeHeader,
   writeInteger,
   writeLineEnd,
-} from './number-bytes.js';
+} from './in-buffer-numbers.js';
 import type { ProtocolVersion, ReplySink } from './reply-sink.js';
 import { releaseAll, SharedBuffer, UNSHARED_BUFFERS } from './shared-buffer.js';
 

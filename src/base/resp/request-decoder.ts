@@ -7,7 +7,7 @@
 import { splitArgs } from './ascii.js';
 import { allocateBytes, NO_BYTES, writeLatin1 } from './buffer-operations.js';
 import { CommandWriter } from './command-writer.js';
-import { integerIn } from './number-bytes.js';
+import { integerIn } from './in-buffer-numbers.js';
 import { MAX_ARGUMENTS, type Request } from './request.js';
 import { sliceBytes } from './bytes-to-string.js';
 import { MAX_BUFFER_BYTES, MAX_STRING_BYTES, STRING_TOO_LONG } from './string-limits.js';

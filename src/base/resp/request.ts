@@ -5,7 +5,7 @@
  * A request is valid while its command is executed. Code that needs it for longer calls {@link Request.keep}.
  */
 import { allocateBytes, copyBytes, equalBytes, NO_BYTES, viewOf } from './buffer-operations.js';
-import { doubleIn, integerIn, MAX_INTEGER_LENGTH } from './number-bytes.js';
+import { doubleIn, integerIn, MAX_INTEGER_LENGTH } from './in-buffer-numbers.js';
 import { parseInt64 } from './numbers.js';
 import { payloadIn, type Payload } from './pubsub-payload.js';
 import { sliceBytes } from './bytes-to-string.js';

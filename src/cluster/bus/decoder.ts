@@ -8,7 +8,7 @@
  */
 import { payloadIn } from '../../base/resp/pubsub-payload.js';
 import { LAST_EPOCH, type Epoch } from '../../failover/epoch.js';
-import { toNodeId, type NodeId } from '../../failover/identity.js';
+import { toNodeId, type NodeId } from '../../failover/node-ids.js';
 import { SLOT_BITMAP_BYTES } from '../view/slots.js';
 import {
   EXTENSION_HEADER_BYTES,

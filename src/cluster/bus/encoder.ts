@@ -1,6 +1,6 @@
 /** Encodes messages of the bus. decoder.ts is the counterpart. */
 import { copyPayload } from '../../base/resp/pubsub-payload.js';
-import type { NodeId } from '../../failover/identity.js';
+import type { NodeId } from '../../failover/node-ids.js';
 import {
   EXTENSION_HEADER_BYTES,
   ExtensionType,

@@ -3,7 +3,7 @@
  */
 import type { Payload } from '../../base/resp/pubsub-payload.js';
 import type { Epoch } from '../../failover/epoch.js';
-import type { NodeId } from '../../failover/identity.js';
+import type { NodeId } from '../../failover/node-ids.js';
 import type { ShardElections } from '../view/node.js';
 
 /** Names of the message types by their number on the wire. */

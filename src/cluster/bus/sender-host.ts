@@ -1,5 +1,5 @@
 /** The address of a node that has sent a message. Pure. */
-import { isLoopbackHost } from '../../base/platform/numeric-address.js';
+import { isLoopbackHost } from '../../base/platform/ip-address.js';
 import type { BusLink } from './link.js';
 import type { MessageHeader } from './message.js';
 

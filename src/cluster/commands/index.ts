@@ -9,7 +9,7 @@ import { slotAssignmentSubcommands } from './slot-assignment.js';
 import { flushSlotSubcommand, trimSlotsCommand } from './slot-flush.js';
 import { slotKeySubcommands } from './slot-keys.js';
 import { slotMigrationSubcommands } from './slot-migration.js';
-import { slotMoveSubcommands } from './slot-moves.js';
+import { slotMoveSubcommands } from './setslot-and-syncslots.js';
 import { slotStatisticsSubcommand } from './slot-statistics.js';
 import {
   QUERY_WHILE_LOADING_FLAGS,

@@ -4,7 +4,7 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { ClusterActions } from '../cluster-actions.js';
 import { clusterInfo } from './info-text.js';
 import type { ClusterView } from '../view/cluster-view.js';
-import { nodeLine } from '../view/node-line.js';
+import { nodeLine } from '../view/cluster-nodes-line.js';
 import type { KnownNode } from '../view/node.js';
 import {
   ADMIN_WHILE_LOADING_FLAGS,

@@ -2,11 +2,11 @@
 import { parseInteger } from '../../engine/commands/arguments.js';
 import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
 import { subcommandError } from '../../engine/commands/subcommand-error.js';
-import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import { isNumericAddress } from '../../base/platform/ip-address.js';
 import { isWord } from '../../base/resp/ascii.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
-import { toNodeId } from '../../failover/identity.js';
+import { toNodeId } from '../../failover/node-ids.js';
 import type { ClusterActions, ManualFailoverKind } from '../cluster-actions.js';
 import { BUS_PORT_OFFSET } from '../nodes-file/codec.js';
 import {

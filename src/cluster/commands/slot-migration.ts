@@ -189,7 +189,7 @@ function writeEntry(reply: Client['reply'], entry: MigrationEntry): void {
  * - `PREPARE`: the source has paused writes. Replies with the highest known epoch.
  * - `TAKE epoch`: the slots are granted. Replies OK when this node owns them.
  * - `OUTCOME name range ...`: replies with the epoch of this node's claim if it has the slots, otherwise with nil.
- * - `HELD range ...`: replies with this node's epoch and the given slots that it holds (shard-elections/slot-disputes.ts).
+ * - `HELD range ...`: replies with this node's epoch and the given slots that it holds (shard-elections/slot-claim-conflicts.ts).
  */
 function importSlots(client: Client, args: readonly string[], context: SubcommandContext): void {
   const { actions } = context;

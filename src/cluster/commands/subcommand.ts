@@ -1,6 +1,6 @@
 /** Declarations of CLUSTER's subcommands, and parsers for their arguments. */
 import { parseInteger } from '../../engine/commands/arguments.js';
-import { toNodeId } from '../../failover/identity.js';
+import { toNodeId } from '../../failover/node-ids.js';
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandFlag, CommandSpec } from '../../engine/server/dispatch/command.js';

@@ -5,10 +5,10 @@
  * Reference: the bus of Redis Cluster 7.2.
  */
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
-import { toNodeId, type NodeId } from '../../failover/identity.js';
+import { toNodeId, type NodeId } from '../../failover/node-ids.js';
 import { KnownNode } from '../view/node.js';
 import { ClusterView, VOTE_SUBJECT } from '../view/cluster-view.js';
-import { nodeLine } from '../view/node-line.js';
+import { nodeLine } from '../view/cluster-nodes-line.js';
 import { clientPort } from '../view/ports.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { isSlot, type Slot } from '../view/slots.js';

@@ -1,24 +1,24 @@
 /**
  * Keeps open slots (MIGRATING or IMPORTING) open across failovers at either end of a key-by-key move.
  *
- * A master records each change of its open slots (recorded-slots.ts) before the writes that depend on it. A replica only stores the
+ * A master records each change of its open slots (open-slot-records.ts) before the writes that depend on it. A replica only stores the
  * records, and opens the slots when it is promoted. When the master at the other end is replaced, the slot is pointed at its successor.
  */
 import type { Epoch } from '../../failover/epoch.js';
-import { toNodeId } from '../../failover/identity.js';
+import { toNodeId } from '../../failover/node-ids.js';
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import type { Server } from '../../engine/server/server.js';
 import type { DatasetLineage } from '../dataset-lineage.js';
 import type { SlotMoveRecords } from '../slot-move-records.js';
 import type { NodeContext } from '../node-context.js';
-import type { CompletedImports } from '../rules/completed-imports.js';
+import type { CompletedSlotImports } from '../rules/completed-slot-imports.js';
 import { shardMasterOf } from '../rules/shard-master.js';
 import type { KnownNode } from '../view/node.js';
 import { formatRanges } from '../view/slot-ranges.js';
 import { SlotSet, type Slot } from '../view/slots.js';
-import { groupRecord, RecordedSlots, type OpenSlotGroup } from './recorded-slots.js';
-import { SlotTargetCopies } from './target-copies.js';
-import { ImportReopener } from './import-reopener.js';
+import { groupRecord, OpenSlotRecords, type OpenSlotGroup } from './open-slot-records.js';
+import { DuplicateKeyTracker } from './duplicate-key-tracker.js';
+import { ImportingStateRestorer } from './importing-state-restorer.js';
 import type { CommittedSlots } from '../shard-elections/committed-slots.js';
 
 export interface OpenSlotsDependencies {
@@ -26,23 +26,23 @@ export interface OpenSlotsDependencies {
   readonly context: NodeContext;
   readonly records: SlotMoveRecords;
   readonly committedSlots: CommittedSlots;
-  readonly completedImports: CompletedImports;
+  readonly completedImports: CompletedSlotImports;
   readonly lineage: DatasetLineage;
   readonly slotIndex: SlotIndex;
 }
 
 export class OpenSlots {
-  readonly targetCopies: SlotTargetCopies;
-  private readonly reminders: ImportReopener;
-  private readonly recorded = new RecordedSlots((slots, ownerId, epoch) =>
+  readonly targetCopies: DuplicateKeyTracker;
+  private readonly reminders: ImportingStateRestorer;
+  private readonly recorded = new OpenSlotRecords((slots, ownerId, epoch) =>
     this.onGiven(slots, ownerId, epoch),
   );
 
   constructor(private readonly dependencies: OpenSlotsDependencies) {
     const { server, context, records } = dependencies;
-    this.targetCopies = new SlotTargetCopies(dependencies, this.recorded, () => this.record());
+    this.targetCopies = new DuplicateKeyTracker(dependencies, this.recorded, () => this.record());
     server.targetCopies = this.targetCopies;
-    this.reminders = new ImportReopener(server, context);
+    this.reminders = new ImportingStateRestorer(server, context);
     records.add(this.recorded);
   }
 
@@ -54,7 +54,7 @@ export class OpenSlots {
   }
 
   /** The nodes that may still claim slots which this node has imported from their shards. */
-  get formerSources(): CompletedImports['claimants'] {
+  get formerSources(): CompletedSlotImports['claimants'] {
     return this.dependencies.completedImports.claimants;
   }
 

@@ -11,7 +11,7 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { Slot } from '../view/slots.js';
-import { withFence } from './fence.js';
+import { withFence } from './pipeline-fence.js';
 import { CLUSTER_DOWN, SLOT_NOT_SERVED, type Redirections } from './redirections.js';
 
 export class BlockedClientRedirector {

@@ -10,16 +10,16 @@ import { keySlot, SLOT_COUNT, slotOfRange } from '../../base/resp/key-slot.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
-import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
-import type { ScriptSlots, SlotRules, SlotState } from '../../engine/server/dispatch/slot-rules.js';
+import { GateRank, type Gate } from '../../engine/server/dispatch/command-gates.js';
+import type { ScriptSlots, SlotRules, SlotState } from '../../engine/server/dispatch/cluster-slot-rules.js';
 import type { Server } from '../../engine/server/server.js';
 import { endpointHost, endpointPort } from '../endpoint.js';
-import { RemovalGuard } from '../open-slots/removal-guard.js';
-import { isReplacedSender, REPLACED_SENDER } from '../open-slots/replaced-sender.js';
+import { StaleKeyRemovalGuard } from '../open-slots/stale-key-removal-guard.js';
+import { isReplacedSender, REPLACED_SENDER } from '../open-slots/stale-migrate-detection.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';
-import { isSubscription, refusalByFence, withFence } from './fence.js';
+import { isSubscription, refusalByFence, withFence } from './pipeline-fence.js';
 import { RequestKeyScan } from './request-key-scan.js';
 
 export const CLUSTER_DOWN = 'CLUSTERDOWN The cluster is down';
@@ -69,7 +69,7 @@ interface RequestTraits {
 export class Redirections implements Gate, SlotRules {
   readonly rank = GateRank.Cluster;
   private readonly keyScan: RequestKeyScan;
-  private readonly removals: RemovalGuard;
+  private readonly removals: StaleKeyRemovalGuard;
 
   constructor(
     private readonly server: Server,
@@ -90,7 +90,7 @@ export class Redirections implements Gate, SlotRules {
           server.keyHolds.has(key));
       return mustExpireFirst || server.targetCopies?.isPinned(key) === true;
     };
-    this.removals = new RemovalGuard(view);
+    this.removals = new StaleKeyRemovalGuard(view);
     this.keyScan = new RequestKeyScan(view, isStored, targetOfMaster);
   }
 

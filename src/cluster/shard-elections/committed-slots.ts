@@ -3,7 +3,7 @@
  * the writes that follow from it, and a successor begins with the record. Does nothing in a shard that follows the rules of Redis.
  */
 import { LAST_EPOCH, laterEpoch, NO_EPOCH, toEpoch, type Epoch } from '../../failover/epoch.js';
-import { toNodeId } from '../../failover/identity.js';
+import { toNodeId } from '../../failover/node-ids.js';
 import type { SlotMoveRecords } from '../slot-move-records.js';
 import type { NodeContext } from '../node-context.js';
 import { maxEpoch } from '../rules/slot-claims.js';

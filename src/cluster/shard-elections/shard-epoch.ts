@@ -3,8 +3,8 @@
  * announced. So a replaced master cannot obtain one, and a shard's epochs grow with its terms.
  */
 import { laterEpoch } from '../../failover/epoch.js';
-import type { CommitWaiter } from '../commit-waiter.js';
-import type { Messenger } from '../messenger.js';
+import type { SlotMoveCommitWaiter } from '../slot-move-commit-waiter.js';
+import type { BusMessageSender } from '../bus-message-sender.js';
 import type { NodeContext } from '../node-context.js';
 import type { WorkScheduler } from '../work-scheduler.js';
 import type { CommittedSlots } from './committed-slots.js';
@@ -12,8 +12,8 @@ import type { CommittedSlots } from './committed-slots.js';
 export interface ShardEpochDependencies {
   readonly context: NodeContext;
   readonly committedSlots: CommittedSlots;
-  readonly confirmation: CommitWaiter;
-  readonly messenger: Messenger;
+  readonly confirmation: SlotMoveCommitWaiter;
+  readonly messenger: BusMessageSender;
   readonly scheduler: WorkScheduler;
 }
 

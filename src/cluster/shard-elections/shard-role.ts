@@ -3,22 +3,22 @@
  * class applies the result to the node's role and announces it. On the leader it also records the shard's election mode.
  */
 import type { Keyspace } from '../../data/keyspace/keyspace.js';
-import type { MemberAddress } from '../../failover/durable/group-record.js';
+import type { MemberAddress } from '../../failover/durable/membership-record.js';
 import { hasFormed } from '../../failover/durable/quorum.js';
 import { CANDIDATE_TIMEOUT_MS } from '../../failover/durable/timeouts.js';
 import { laterEpoch } from '../../failover/epoch.js';
 import type { Replication } from '../../replication/replication.js';
 import type { MessageHeader } from '../bus/message.js';
-import { describeNode, peerReference, type FailoverEventPublisher } from '../events.js';
+import { describeNode, peerReference, type FailoverEventPublisher } from '../failover-event-publisher.js';
 import type { ManualFailover } from '../manual-failover.js';
-import type { Messenger } from '../messenger.js';
+import type { BusMessageSender } from '../bus-message-sender.js';
 import type { NodeContext } from '../node-context.js';
 import type { LocalRole } from '../local-role.js';
 import type { SlotOwnership } from '../slot-ownership.js';
 import type { KnownNode } from '../view/node.js';
 import { replicationPortOf } from '../view/ports.js';
 import type { WorkScheduler } from '../work-scheduler.js';
-import { shouldUseShardElections } from './activation.js';
+import { shouldUseShardElections } from './election-mode-switch.js';
 import type { CommittedSlots } from './committed-slots.js';
 import type { ShardEpoch } from './shard-epoch.js';
 
@@ -31,7 +31,7 @@ export interface ShardRoleDependencies {
   readonly committedSlots: CommittedSlots;
   readonly shardEpoch: ShardEpoch;
   readonly manualFailover: ManualFailover;
-  readonly messenger: Messenger;
+  readonly messenger: BusMessageSender;
   readonly events: FailoverEventPublisher;
   readonly scheduler: WorkScheduler;
 }

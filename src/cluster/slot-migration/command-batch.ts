@@ -6,7 +6,7 @@ import type { Value } from '../../data/keyspace/value.js';
 import type { DumpEncoder } from '../../engine/persistence/rdb/dump-payload.js';
 import { writeLatin1 } from '../../base/resp/buffer-operations.js';
 import { encodeCommands } from '../../base/resp/command-writer.js';
-import { writeHeader } from '../../base/resp/number-bytes.js';
+import { writeHeader } from '../../base/resp/in-buffer-numbers.js';
 
 const BATCH_BYTES = 128 * 1024;
 /** Upper limit for the bytes of a command besides its key and its value. */

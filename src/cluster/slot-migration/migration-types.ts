@@ -4,9 +4,9 @@
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import type { Replication } from '../../replication/replication.js';
 import type { Server } from '../../engine/server/server.js';
-import type { CommitWaiter } from '../commit-waiter.js';
+import type { SlotMoveCommitWaiter } from '../slot-move-commit-waiter.js';
 import type { ManualFailover } from '../manual-failover.js';
-import type { Messenger } from '../messenger.js';
+import type { BusMessageSender } from '../bus-message-sender.js';
 import type { SlotMoveRecords } from '../slot-move-records.js';
 import type { NodeContext } from '../node-context.js';
 import type { OpenSlots } from '../open-slots/open-slots.js';
@@ -15,19 +15,19 @@ import type { WorkScheduler } from '../work-scheduler.js';
 import type { ExportState } from './export-state.js';
 import type { ImportState } from './import-state.js';
 import type { CommittedSlots } from '../shard-elections/committed-slots.js';
-import type { SlotDisputes } from '../shard-elections/slot-disputes.js';
+import type { SlotClaimConflicts } from '../shard-elections/slot-claim-conflicts.js';
 
 export interface MigrationDependencies {
   readonly server: Server;
   readonly slotIndex: SlotIndex;
   readonly replication: Replication;
   readonly records: SlotMoveRecords;
-  readonly confirmation: CommitWaiter;
+  readonly confirmation: SlotMoveCommitWaiter;
   readonly openSlots: OpenSlots;
   readonly committedSlots: CommittedSlots;
-  readonly disputes: SlotDisputes;
+  readonly disputes: SlotClaimConflicts;
   readonly context: NodeContext;
-  readonly messenger: Messenger;
+  readonly messenger: BusMessageSender;
   readonly ownership: SlotOwnership;
   readonly manualFailover: ManualFailover;
   readonly scheduler: WorkScheduler;

@@ -15,12 +15,12 @@ import {
   type ExportEvent,
   type ExportState,
 } from './export-state.js';
-import { ImportLink, type ImportLinkOwner } from './import-link.js';
+import { TargetNodeLink, type ImportLinkOwner } from './target-node-link.js';
 import type { MigrationEntry, MigrationDependencies } from './migration-types.js';
 import { SnapshotPacer, MAX_PENDING_PROGRESS_CHECKS } from './snapshot-pacer.js';
-import { GrantResolver, type OutcomeListener } from './grant-resolver.js';
+import { OwnershipTransferResolver, type OutcomeListener } from './ownership-transfer-resolver.js';
 import { formatProgress } from './progress-text.js';
-import type { RecordedGrant } from './recorded-grant.js';
+import type { PendingOwnershipTransfer } from './pending-ownership-transfer.js';
 import { SlotStream } from './slot-stream.js';
 import { WritePause } from './write-pause.js';
 
@@ -35,7 +35,7 @@ const PROGRESS_CHECK_INTERVAL_MS = 1000;
 
 export class SlotExport implements ImportLinkOwner, OutcomeListener {
   state: ExportState = 'connecting';
-  private link: ImportLink | null = null;
+  private link: TargetNodeLink | null = null;
   private stream: SlotStream | null = null;
   private isScheduled = false;
   /** The longest argument that the target accepts from this node. */
@@ -48,12 +48,12 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   private pauseLagBytes = INITIAL_PAUSE_LAG_BYTES;
   private readonly pause: WritePause;
   private pauses = 0;
-  private search: GrantResolver | null = null;
+  private search: OwnershipTransferResolver | null = null;
   private cancelGrant: (() => void) | null = null;
 
   constructor(
     private readonly dependencies: MigrationDependencies,
-    private readonly recordedGrant: RecordedGrant,
+    private readonly recordedGrant: PendingOwnershipTransfer,
     readonly entry: MigrationEntry,
     readonly slots: SlotSet,
     private readonly target: KnownNode,
@@ -70,7 +70,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     this.changed();
     this.progressRequestedAtMs = context.nowMs;
     context.log.notice(`Moving slots ${entry.ranges} to ${target.id}.`);
-    this.link = new ImportLink(server, target, this);
+    this.link = new TargetNodeLink(server, target, this);
   }
 
   /** Cancels the migration, unless the slots have already been granted. */
@@ -315,7 +315,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     if (epoch === null) return this.fail('no configuration epoch is left');
     view.ledger.observe(epoch);
     this.epoch = epoch;
-    this.search = new GrantResolver(this.dependencies, this.entry, this.target, this);
+    this.search = new OwnershipTransferResolver(this.dependencies, this.entry, this.target, this);
     this.handle('prepared');
     this.pause.extendToReads(MAX_PAUSE_MS, () => {
       // Resume the clients of other slots. The granted slots are not served until their owner is known.

@@ -5,19 +5,19 @@
  * it claim them. So a replica that replaces it at any point claims the slots whenever this node might have done so.
  */
 import type { Epoch } from '../../failover/epoch.js';
-import { toNodeId } from '../../failover/identity.js';
+import { toNodeId } from '../../failover/node-ids.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Slot, SlotSet } from '../view/slots.js';
-import { ForeignKeys } from './foreign-keys.js';
-import { ImportInput } from './import-input.js';
-import type { ImportMark } from './import-marks.js';
+import { UnownedSlotKeys } from './unowned-slot-keys.js';
+import { InboundImportConnection } from './inbound-import-connection.js';
+import type { ImportMark } from './unowned-slot-marks.js';
 import { grantLimitMs, acquisitionBlocker, type ImportState } from './import-state.js';
 import type { MigrationEntry, MigrationDependencies } from './migration-types.js';
 import { formatRanges } from '../view/slot-ranges.js';
 
 interface SlotImport {
   readonly client: Client;
-  readonly input: ImportInput;
+  readonly input: InboundImportConnection;
   readonly mark: ImportMark;
   readonly entry: MigrationEntry;
   /** The key table at the start of the import, to detect that FLUSHALL has replaced it. */
@@ -34,7 +34,7 @@ interface SlotImport {
 }
 
 export class SlotImports {
-  readonly foreignKeys: ForeignKeys;
+  readonly foreignKeys: UnownedSlotKeys;
   private readonly imports = new Map<string, SlotImport>();
 
   /** @param addEntry gets the entry of each migration for CLUSTER GETSLOTMIGRATIONS */
@@ -44,7 +44,7 @@ export class SlotImports {
     /** The epoch with which this node has granted slots that it still claims; null without such slots. */
     private readonly grantedEpoch: () => Epoch | null,
   ) {
-    this.foreignKeys = new ForeignKeys(dependencies);
+    this.foreignKeys = new UnownedSlotKeys(dependencies);
     dependencies.server.memory.reclaimFromMoves = () =>
       this.forbidsEviction && (this.recordMemoryShortage() || this.mayBufferMovedKey);
     dependencies.server.clientCloseListeners.push((client) => {
@@ -96,7 +96,7 @@ export class SlotImports {
     this.addEntry(entry);
     this.imports.set(name, {
       client,
-      input: new ImportInput(client),
+      input: new InboundImportConnection(client),
       mark: this.foreignKeys.mark('begin', name, sourceId, slots),
       entry,
       dataset: server.keyspace.databases[0].table,

@@ -8,7 +8,7 @@ import type { Epoch } from '../../failover/epoch.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot, SlotSet } from '../view/slots.js';
 import type { MigrationEntry, MigrationDependencies } from './migration-types.js';
-import { RecordedGrant, type Grant } from './recorded-grant.js';
+import { PendingOwnershipTransfer, type Grant } from './pending-ownership-transfer.js';
 import { SlotExport } from './slot-export.js';
 import { SlotImports } from './slot-imports.js';
 import { formatRanges } from '../view/slot-ranges.js';
@@ -23,13 +23,15 @@ export interface MigrationRequest {
 
 export class SlotMigrations {
   readonly imports: SlotImports;
-  private readonly grant: RecordedGrant;
+  private readonly grant: PendingOwnershipTransfer;
   private readonly exports: SlotExport[] = [];
   private entries: MigrationEntry[] = [];
 
   constructor(private readonly dependencies: MigrationDependencies) {
     const { server } = dependencies;
-    this.grant = new RecordedGrant(dependencies, (grant, slots) => this.dropMovedKeys(grant, slots));
+    this.grant = new PendingOwnershipTransfer(dependencies, (grant, slots) =>
+      this.dropMovedKeys(grant, slots),
+    );
     dependencies.disputes.grantedSlots = () => this.grant.slots;
     this.imports = new SlotImports(
       dependencies,

@@ -3,12 +3,12 @@ import type { Reply } from '../../client/reply.js';
 import type { Timer } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
 import type { KnownNode } from '../view/node.js';
-import { ImportLink, type ImportLinkOwner } from './import-link.js';
+import { TargetNodeLink, type ImportLinkOwner } from './target-node-link.js';
 
 const TIMEOUT_MS = 1000;
 
 export class SlotOwnerQuery implements ImportLinkOwner {
-  private readonly link: ImportLink;
+  private readonly link: TargetNodeLink;
   private readonly timer: Timer;
   /**
    * Whether to verify the node's id. That is done only with shard elections, because elsewhere the replication user may not be allowed to
@@ -30,7 +30,7 @@ export class SlotOwnerQuery implements ImportLinkOwner {
       this.end(undefined);
       server.scheduleTurnEnd();
     });
-    this.link = new ImportLink(server, node, this);
+    this.link = new TargetNodeLink(server, node, this);
   }
 
   close(): void {

@@ -6,7 +6,7 @@
  * that it touches (unsent-keys.ts); otherwise the keys of its execution unit are sent later instead. So the stream needs no point-in-time
  * snapshot and no memory for old values, and can run alongside snapshots.
  *
- * Large values come last in their slot. A few at a time are frozen and sent in pieces (large-key.ts), while the slot's changes wait. The
+ * Large values come last in their slot. A few at a time are frozen and sent in pieces (large-key-sender.ts), while the slot's changes wait. The
  * target hides the keys until it owns the slots, so the order between slots does not matter.
  *
  * The scan does not list a slot's keys, and waits while a slow script is suspended. snapshot-pacer.ts limits its lead over the target.
@@ -24,7 +24,7 @@ import { NO_DATABASE, type PropagationSink } from '../../engine/server/dispatch/
 import type { Server } from '../../engine/server/server.js';
 import type { SlotSet } from '../view/slots.js';
 import { CommandBatch } from './command-batch.js';
-import { LargeKey } from './large-key.js';
+import { LargeKeySender } from './large-key-sender.js';
 import { UnsentKeys } from './unsent-keys.js';
 
 const ELSEWHERE = 0;
@@ -53,7 +53,7 @@ export class SlotStream implements PropagationSink {
 
   /** The keys of the current slot that the target still needs; null between two slots. */
   private current: UnsentKeys | null = null;
-  private large: LargeKey[] | null = null;
+  private large: LargeKeySender[] | null = null;
   /** Changes of the current slot that wait for its large values. */
   private held: Buffer[] = [];
   /** Changes of other slots that wait for the end of a large value's command. */
@@ -227,20 +227,20 @@ export class SlotStream implements PropagationSink {
   }
 
   private freezeLarge(keys: readonly string[]): void {
-    const large: LargeKey[] = [];
+    const large: LargeKeySender[] = [];
     for (const key of keys) {
       const entry = this.database.named(key).forPeek();
       if (!entry.exists) {
         this.batch.add(['DEL', key]);
         continue;
       }
-      large.push(new LargeKey(entry, this.batch, this.dumpOptions, this.maxArgumentBytes));
+      large.push(new LargeKeySender(entry, this.batch, this.dumpOptions, this.maxArgumentBytes));
     }
     this.large = large;
   }
 
   /** Does the next step for the frozen values: serialises a piece, or sends one. */
-  private sendLarge(large: LargeKey[]): void {
+  private sendLarge(large: LargeKeySender[]): void {
     const next = large.at(-1);
     if (next === undefined) {
       for (const change of this.held) this.batch.raw(change);

@@ -6,11 +6,11 @@
  * Reference: the bus of Redis Cluster 7.2.
  */
 import type { Epoch } from '../../failover/epoch.js';
-import type { NodeId } from '../../failover/identity.js';
+import type { NodeId } from '../../failover/node-ids.js';
 import { VoteLedger } from '../../failover/vote-ledger.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import type { KnownNode } from './node.js';
-import { SlotPeers } from './slot-peers.js';
+import { OpenSlotPeers } from './open-slot-peers.js';
 import { SlotSet, type Slot } from './slots.js';
 
 /** The subject of all votes in the ledger: a master has one vote per epoch for the whole cluster. */
@@ -21,9 +21,9 @@ export class ClusterView {
   private readonly owners = new Array<KnownNode | null>(SLOT_COUNT).fill(null);
   private readonly unassigned = SlotSet.all();
   /** This node's slots that are migrating, with their targets. */
-  readonly migratingTo = new SlotPeers((slot) => this.changedMoves.add(slot));
+  readonly migratingTo = new OpenSlotPeers((slot) => this.changedMoves.add(slot));
   /** Slots that this node is importing, with their sources. */
-  readonly importingFrom = new SlotPeers((slot) => {
+  readonly importingFrom = new OpenSlotPeers((slot) => {
     if (this.importingFrom.has(slot)) this.givenAway.delete(slot);
     this.changedMoves.add(slot);
   });

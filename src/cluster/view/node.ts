@@ -5,7 +5,7 @@
  * Reference: the bus of Redis Cluster 7.2.
  */
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
-import type { NodeId } from '../../failover/identity.js';
+import type { NodeId } from '../../failover/node-ids.js';
 import type { ClientAddress } from '../bus/message.js';
 import { SlotSet } from './slots.js';
 

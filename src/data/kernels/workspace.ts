@@ -7,7 +7,7 @@
  */
 import { instantiate } from '../../base/platform/node/web-assembly.js';
 import { copyBytes, viewOf, withView } from '../../base/resp/buffer-operations.js';
-import { doubleIn, writeDouble } from '../../base/resp/number-bytes.js';
+import { doubleIn, writeDouble } from '../../base/resp/in-buffer-numbers.js';
 import { MAX_STRING, PAYLOAD, STAGE, STAGE_BYTES, WORKSPACE_BYTES, type Word } from './code/areas.js';
 import * as portable from './code/entry.js';
 import { memory } from './code/machine.js';

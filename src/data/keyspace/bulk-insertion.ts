@@ -4,7 +4,7 @@
  */
 import { copyBytes } from '../../base/resp/buffer-operations.js';
 import type { Database } from './database.js';
-import { MAX_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/records.js';
+import { MAX_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/key-records.js';
 import { HAS_EXTENSION, type Value } from './value.js';
 
 const KEYS_PER_BATCH = 64;

@@ -15,11 +15,11 @@ import type { Database } from './database.js';
 import { DELETED, EXPIRED, KEY_MISS, NEW_KEY, type KeyEvent } from './key-events.js';
 import type { KeyList } from './key-list.js';
 import type { Keyspace } from './keyspace.js';
-import { freeValue } from './store/blocks.js';
+import { freeValue } from './store/block-allocator.js';
 import type { KeyTable } from './store/key-table.js';
 import type { LargeValue } from './store/large-value.js';
-import { LongBytes } from './store/long-bytes.js';
-import { MAX_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/records.js';
+import { LargeByteValue } from './store/large-byte-value.js';
+import { MAX_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/key-records.js';
 import { HAS_EXTENSION, TypeCode, Value } from './value.js';
 
 /** A value moves to a smaller record only if that saves at least this many bytes. */
@@ -254,7 +254,7 @@ export class Entry extends Value {
    * Replaces the value with a string that stays in its shared buffer. Returns false, and changes nothing, if the string is better copied.
    */
   adoptString(shared: SharedBuffer, start: number, length: number, expiresAtMs: number | null): boolean {
-    const long = length > MAX_INLINE_BYTES ? LongBytes.adopt(shared, start, length) : null;
+    const long = length > MAX_INLINE_BYTES ? LargeByteValue.adopt(shared, start, length) : null;
     if (long === null) return false;
     this.resetExpiring(TypeCode.String, 0, expiresAtMs);
     this.setLarge(long);
@@ -492,7 +492,7 @@ export class Entry extends Value {
   private resizeExternal(length: number, keptBytes: number): void {
     const { long, bytes, start, count } = this;
     if (long === null) {
-      const created = new LongBytes();
+      const created = new LargeByteValue();
       created.resize(length, 0);
       created.count = count;
       copyBytes(bytes, start, created.block, 0, keptBytes);

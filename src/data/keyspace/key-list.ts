@@ -1,7 +1,7 @@
 /** The keys of a reply, as the addresses of their records. The records must not move until the list is written. */
 import type { ReplySink } from '../../base/resp/reply-sink.js';
 import type { KeyTable } from './store/key-table.js';
-import { Word } from './store/records.js';
+import { Word } from './store/key-records.js';
 
 /** V8 keeps a typed array of up to 64 bytes on its heap, where it is cheap. */
 const FIRST_LENGTH = 16;

@@ -1,8 +1,8 @@
 /** All databases of a server, with their shared state: the time, the hooks, the snapshot and the counters. */
 import type { AccessFrequency } from './access-frequency.js';
 import { Database } from './database.js';
-import type { HiddenSlots } from './hidden-slots.js';
-import { ObservedKeys } from './observed-keys.js';
+import type { HiddenImportingSlots } from './hidden-importing-slots.js';
+import { ClientObservedKeys } from './client-observed-keys.js';
 import { SlotIndex } from './slot-index.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import { Entry } from './entry.js';
@@ -63,10 +63,10 @@ export class Keyspace {
   /** The keys of each slot; null outside of cluster mode, where no memory is spent on it. */
   readonly slotIndex: SlotIndex | null = null;
   /** The slots that this cluster node is importing atomically; null if there are none. */
-  hiddenSlots: HiddenSlots | null = null;
+  hiddenSlots: HiddenImportingSlots | null = null;
   /** Vedette's own auxiliary fields of the last loaded snapshot, by name, until their owners have consumed them. */
   loadedFields = new Map<string, string>();
-  readonly observed: ObservedKeys;
+  readonly observed: ClientObservedKeys;
   hooks: KeyspaceHooks = SILENT_HOOKS;
   /** The classes of events that are published. */
   notifiedClasses = 0;
@@ -112,7 +112,7 @@ export class Keyspace {
     /** Cluster mode: the keyspace maintains the keys of each slot. */
     hasSlots = false,
   ) {
-    this.observed = new ObservedKeys(limits.hashSeed);
+    this.observed = new ClientObservedKeys(limits.hashSeed);
     if (hasSlots) this.slotIndex = new SlotIndex(this.databases);
     for (let index = 0; index < databaseCount; index++) this.databases.push(new Database(this, index));
     for (let i = 0; i < REUSED_ENTRIES; i++) this.entries.push(new Entry(this.databases[0]));

@@ -3,7 +3,7 @@
  * only database in cluster mode.
  */
 import type { Database } from './database.js';
-import type { SlotLists } from './store/slot-lists.js';
+import type { SlotKeyLists } from './store/slot-key-lists.js';
 
 export class SlotIndex {
   constructor(private readonly databases: readonly Database[]) {}
@@ -18,7 +18,7 @@ export class SlotIndex {
     return this.lists.keysIn(slot, limit);
   }
 
-  /** See {@link SlotLists.beginWalk}. The walk ends early if the table is replaced. */
+  /** See {@link SlotKeyLists.beginWalk}. The walk ends early if the table is replaced. */
   beginWalk(slot: number): void {
     this.lists.beginWalk(slot);
   }
@@ -31,7 +31,7 @@ export class SlotIndex {
     return this.lists.occupiedSlots();
   }
 
-  private get lists(): SlotLists {
+  private get lists(): SlotKeyLists {
     const { slots } = this.databases[0].table;
     if (slots === null) throw new Error('slot index: the table has no lists of slots');
     return slots;

@@ -2,7 +2,7 @@
  * Scans the keys of one hash slot in steps. A small slot takes one step. A large one is divided by the hashes of its keys, so a position
  * stays valid however the table changes, but only within this process.
  */
-import type { SlotLists } from './store/slot-lists.js';
+import type { SlotKeyLists } from './store/slot-key-lists.js';
 import type { KeyTable } from './store/key-table.js';
 
 /** A position stands for the upper bits of a hash. */
@@ -22,7 +22,7 @@ const KEYS_PER_BATCH = 256;
  */
 export function walkSlot(
   table: KeyTable,
-  lists: SlotLists,
+  lists: SlotKeyLists,
   slot: number,
   { position: from, stride }: { readonly position: number; readonly stride: number },
   count: number,

@@ -5,10 +5,10 @@
 import { copyBytes, NO_BYTES } from '../../base/resp/buffer-operations.js';
 import type { SharedBuffer } from '../../base/resp/shared-buffer.js';
 import type { EncodingLimits } from './encoding-limits.js';
-import { beginFrozen, endFrozen, freeValue } from './store/blocks.js';
+import { beginFrozen, endFrozen, freeValue } from './store/block-allocator.js';
 import type { LargeValue } from './store/large-value.js';
-import { LongBytes } from './store/long-bytes.js';
-import { MAX_INLINE_BYTES } from './store/records.js';
+import { LargeByteValue } from './store/large-byte-value.js';
+import { MAX_INLINE_BYTES } from './store/key-records.js';
 
 export const enum TypeCode {
   /** The key does not exist. */
@@ -38,7 +38,7 @@ export abstract class Value {
   /** The type-specific handles of this object, created on first use. */
   handles: unknown[] | null = null;
   /** The owner of the bytes, unless they lie in a record. */
-  protected long: LongBytes | null = null;
+  protected long: LargeByteValue | null = null;
 
   constructor(readonly limits: EncodingLimits) {}
 
@@ -169,7 +169,7 @@ export abstract class Value {
 
   /** Sets the fields for a value that does not lie in a record. */
   protected setExternal(external: LargeValue | null): void {
-    const long = external instanceof LongBytes ? external : null;
+    const long = external instanceof LargeByteValue ? external : null;
     this.long = long;
     this.large = long === null ? external : null;
     this.bytes = long === null ? NO_BYTES : long.block;
@@ -179,7 +179,7 @@ export abstract class Value {
   }
 
   /** {@link resize} for bytes in a block of their own. */
-  protected resizeLong(long: LongBytes, length: number, keptBytes: number): void {
+  protected resizeLong(long: LargeByteValue, length: number, keptBytes: number): void {
     long.resize(length, keptBytes);
     long.count = this.count;
     this.setExternal(long);
@@ -204,7 +204,7 @@ export class DetachedValue extends Value {
   }
 
   resize(length: number, keptBytes: number): void {
-    this.resizeLong(this.long ?? new LongBytes(), length, keptBytes);
+    this.resizeLong(this.long ?? new LargeByteValue(), length, keptBytes);
   }
 
   setLarge(large: LargeValue): void {

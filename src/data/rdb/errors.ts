@@ -3,7 +3,7 @@
  * decoders throw no other errors for any input.
  */
 import { isLaterVersion } from './dialect.js';
-import { describeNewerCode } from './newer-formats.js';
+import { describeNewerCode } from './unsupported-formats.js';
 
 /**
  * - `signature`: the magic or the version is not supported

@@ -7,7 +7,7 @@ import {
   type BackLengthForm,
 } from './listpack-size.js';
 import { allocateBytes, copyBytes, viewOf } from '../../base/resp/buffer-operations.js';
-import { integerIn, MAX_FORMATTED_DOUBLE_LENGTH, writeDouble } from '../../base/resp/number-bytes.js';
+import { integerIn, MAX_FORMATTED_DOUBLE_LENGTH, writeDouble } from '../../base/resp/in-buffer-numbers.js';
 import { parseInt64, parseSafeInteger } from '../../base/resp/numbers.js';
 import { sliceBytes } from '../../base/resp/bytes-to-string.js';
 

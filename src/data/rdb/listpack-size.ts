@@ -4,7 +4,7 @@
  * themselves are written in listpack-builder.ts.
  */
 
-import { integerIn } from '../../base/resp/number-bytes.js';
+import { integerIn } from '../../base/resp/in-buffer-numbers.js';
 import { parseInt64, parseSafeInteger, SAFE_DIGITS } from '../../base/resp/numbers.js';
 import { sliceBytes } from '../../base/resp/bytes-to-string.js';
 

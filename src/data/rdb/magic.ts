@@ -1,6 +1,6 @@
 /** The first bytes of a snapshot: `REDIS` and four digits of the version, or `VALKEY` and three. */
 import { dialectOf, isReadableVersion } from './dialect.js';
-import { COMPRESSED_MAGIC, describeCompression } from './newer-formats.js';
+import { COMPRESSED_MAGIC, describeCompression } from './unsupported-formats.js';
 
 export const MAGIC_BYTES = 9;
 /** This many bytes distinguish a snapshot from a file of commands. */

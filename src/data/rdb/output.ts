@@ -12,7 +12,7 @@ import {
   viewOf,
   withView,
 } from '../../base/resp/buffer-operations.js';
-import { integerIn } from '../../base/resp/number-bytes.js';
+import { integerIn } from '../../base/resp/in-buffer-numbers.js';
 import { ListpackBuilder } from './listpack-builder.js';
 import type { BackLengthForm } from './listpack-size.js';
 import { MAX_BUFFER_BYTES } from '../../base/resp/string-limits.js';

@@ -8,7 +8,7 @@ import type { Request } from '../../base/resp/request.js';
 import { describeDenial } from '../server/acl/acl.js';
 import { hasBlanks } from '../server/acl/rule-tokens.js';
 import type { Selector } from '../server/acl/selector.js';
-import { acknowledgeChange } from '../server/administration.js';
+import { acknowledgeChange } from '../server/administration-hooks.js';
 import type { Client } from '../server/clients/client.js';
 import {
   ACL_CATEGORIES,

@@ -1,7 +1,7 @@
 /** The CONFIG command: reads, changes and saves the configuration of the running server. */
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import type { Request } from '../../base/resp/request.js';
-import { acknowledgeChange } from '../server/administration.js';
+import { acknowledgeChange } from '../server/administration-hooks.js';
 import type { Client } from '../server/clients/client.js';
 import { isLocal } from '../server/clients/clients.js';
 import { DeferredReply } from '../server/clients/deferred-reply.js';

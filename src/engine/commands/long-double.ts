@@ -6,7 +6,7 @@
 import type { ByteRange } from '../../base/resp/byte-range.js';
 import { parseHexadecimalFloat, shiftedToNearest } from '../../base/resp/numbers.js';
 import { sliceBytes } from '../../base/resp/bytes-to-string.js';
-import { addPlainDecimals, isPlainDecimal } from './plain-decimals.js';
+import { addPlainDecimals, isPlainDecimal } from './fast-decimal-addition.js';
 
 /**
  * `mantissa * 2 ** exponent` with a mantissa of at most 64 bits, or `infinite` when the value exceeds the

@@ -1,6 +1,6 @@
 /** The options and the reply that SCAN, HSCAN, SSCAN and ZSCAN share. */
 import { parseUint64 } from '../../base/resp/numbers.js';
-import { prepareGlob, type Glob } from '../../base/resp/prepared-glob.js';
+import { prepareGlob, type Glob } from '../../base/resp/compiled-glob.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { integerAt } from './arguments.js';

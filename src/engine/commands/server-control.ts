@@ -1,5 +1,5 @@
 /** Commands about the server as a whole: SHUTDOWN, MONITOR, TIME, LOLWUT. */
-import { SHUTDOWN_OPTIONS } from '../../base/config/special-types.js';
+import { SHUTDOWN_OPTIONS } from '../../base/config/special-directive-types.js';
 import { REDIS_VERSION, VEDETTE_VERSION } from '../../base/config/version.js';
 import type { Request } from '../../base/resp/request.js';
 import { isWord } from '../../base/resp/ascii.js';

@@ -2,7 +2,7 @@
  * Sends the keys of one MIGRATE command: serialises them in slices, in the order of the arguments, and keeps a list of the keys for which
  * the target's reply is pending.
  *
- * A key is held (see key-holds.ts) just before it is serialised. The caller releases the hold of each key that
+ * A key is held (see migrating-key-locks.ts) just before it is serialised. The caller releases the hold of each key that
  * {@link KeySender.takeOldestPending} returns.
  */
 import type { Database } from '../../data/keyspace/database.js';
@@ -13,14 +13,14 @@ import { DetachedValue, TypeCode } from '../../data/keyspace/value.js';
 import type { Dialect, Extension } from '../../data/rdb/dialect.js';
 import { extensionOf, needsSteps } from '../../data/value-types/index.js';
 import { encodeCommand } from '../../base/resp/command-writer.js';
-import type { KeyHold } from '../server/keys/key-holds.js';
+import type { KeyHold } from '../server/keys/migrating-key-locks.js';
 import type { Server } from '../server/server.js';
-import type { TargetCopies } from '../server/keys/target-copies.js';
+import type { TargetCopies } from '../server/keys/migration-duplicate-keys.js';
 import type { AbandonedLink } from './abandoned-links.js';
-import { LargePayload } from './large-payload.js';
+import { LargeValueSerializer } from './large-value-serializer.js';
 import type { LinkCache } from './link-cache.js';
-import type { MigrateRequest } from './request.js';
-import { deletionOf, tailOf, type RestoreMessages } from './restore-messages.js';
+import type { MigrateRequest } from './migrate-arguments.js';
+import { deletionOf, tailOf, type RestoreCommandEncoder } from './restore-command-encoder.js';
 import type { TargetLink } from './target-link.js';
 
 /** Shared by all MIGRATE commands of a server. */
@@ -31,7 +31,7 @@ export interface MigrationContext {
   /** For values that are serialised in one step. */
   readonly dumps: DumpEncoder;
   /** The shared batch of RESTORE commands. A sender that adds keys to it empties it in the same call. */
-  readonly messages: RestoreMessages;
+  readonly messages: RestoreCommandEncoder;
 }
 
 /** The attempt to send a value that the classic format cannot hold. */
@@ -60,7 +60,7 @@ export class KeyInTransit {
     readonly entry: Entry | null,
     readonly hold: KeyHold,
     /** For a large value: the part of the payload that is already serialised. */
-    readonly payload: LargePayload | null,
+    readonly payload: LargeValueSerializer | null,
     readonly attempt: DialectAttempt | null = null,
   ) {}
 }
@@ -224,7 +224,7 @@ export class KeySender {
     const attempt =
       extension === null ? null : { extension, dialect, isSecond: toResend?.secondDialect !== undefined };
     if (needsSteps(entry)) {
-      const payload = new LargePayload(entry, this.context.dumpOptions(), dialect);
+      const payload = new LargeValueSerializer(entry, this.context.dumpOptions(), dialect);
       this.large = new KeyInTransit(key, replaces, entry, hold, payload, attempt);
       return 0;
     }
@@ -271,7 +271,7 @@ export class KeySender {
   }
 
   /** Serialises the next piece of a large value and returns its size. The whole value is sent after the last piece. */
-  private serialiseMore(sent: KeyInTransit, payload: LargePayload): number {
+  private serialiseMore(sent: KeyInTransit, payload: LargeValueSerializer): number {
     const pieceBytes = payload.serialiseNext();
     if (pieceBytes > 0) return pieceBytes;
     const { server, messages } = this.context;

@@ -3,7 +3,7 @@
  * acknowledged it. The keys are serialised and sent by key-sender.ts.
  *
  * Invariants:
- * - A key is held (see key-holds.ts) from before it is serialised until its reply has been handled, so the target gets its
+ * - A key is held (see migrating-key-locks.ts) from before it is serialised until its reply has been handled, so the target gets its
  *   last value. A script can change a key that it did not declare; such a key is sent again.
  * - A key is deleted here only after the target has acknowledged it, and its DEL is propagated before the client gets a
  *   reply. Unacknowledged keys stay.
@@ -14,13 +14,13 @@
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Database } from '../../data/keyspace/database.js';
 import { pushAll } from '../../base/platform/arrays.js';
-import { cannotHold } from '../persistence/snapshot/version-choice.js';
+import { cannotHold } from '../persistence/snapshot/rdb-version-choice.js';
 import type { Timer } from '../../base/platform/platform.js';
 import type { Client } from '../server/clients/client.js';
 import { DELETED } from '../../data/keyspace/key-events.js';
 import type { AbandonedLink } from './abandoned-links.js';
 import { KeyInTransit, KeySender, type MigrationContext } from './key-sender.js';
-import type { MigrateRequest } from './request.js';
+import type { MigrateRequest } from './migrate-arguments.js';
 import type { LinkFailure, LinkUser, TargetLink } from './target-link.js';
 
 const CONNECTING_FAILED = 'IOERR error or timeout connecting to the client';

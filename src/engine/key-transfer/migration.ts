@@ -6,15 +6,20 @@
  * cannot block there.
  */
 import { DumpEncoder, type DumpOptions } from '../persistence/rdb/dump-payload.js';
-import { configuredBackLengths } from '../persistence/snapshot/version-choice.js';
+import { configuredBackLengths } from '../persistence/snapshot/rdb-version-choice.js';
 import { BytesSet } from '../../base/resp/bytes-map.js';
 import type { Client } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
-import { migrateCommand } from './command.js';
+import { migrateCommand } from './migrate-command.js';
 import { LinkCache } from './link-cache.js';
 import { credentialsOf } from './peer-credentials.js';
-import { DEFAULT_TIMEOUT_MS, parseRequest, secretPositions, type MigrateRequest } from './request.js';
-import { RestoreMessages } from './restore-messages.js';
+import {
+  DEFAULT_TIMEOUT_MS,
+  parseRequest,
+  secretPositions,
+  type MigrateRequest,
+} from './migrate-arguments.js';
+import { RestoreCommandEncoder } from './restore-command-encoder.js';
 import type { MigrationContext } from './key-sender.js';
 import { KeyTransfer, SHUTTING_DOWN } from './key-transfer.js';
 
@@ -47,7 +52,7 @@ export class Migration {
       get dumps() {
         return dumps;
       },
-      messages: new RestoreMessages(server.mode === 'cluster' ? 'RESTORE-ASKING' : 'RESTORE'),
+      messages: new RestoreCommandEncoder(server.mode === 'cluster' ? 'RESTORE-ASKING' : 'RESTORE'),
     };
     server.commands.register([migrateCommand((client, request) => this.migrate(client, request.texts()))]);
     server.cachedMigrationLinks = () => this.links.size;

@@ -1,6 +1,6 @@
 /** The login with which one master authenticates at another. */
 import type { Server } from '../server/server.js';
-import type { Credentials } from './request.js';
+import type { Credentials } from './migrate-arguments.js';
 
 /** Masters authenticate at each other as replicas do at their master. */
 export function credentialsOf({ config }: Server): Credentials | null {

@@ -9,7 +9,7 @@ import { ReplyParser } from '../../client/reply-parser.js';
 import type { Connection, ConnectionHandler, Network } from '../../base/platform/platform.js';
 import type { Dialect } from '../../data/rdb/dialect.js';
 import { encodeCommand } from '../../base/resp/command-writer.js';
-import type { Credentials } from './request.js';
+import type { Credentials } from './migrate-arguments.js';
 
 /** With this many unsent bytes a link is congested, because further bytes would only use memory on this server. */
 const CONGESTION_BYTES = 256 * 1024;

@@ -5,8 +5,8 @@ import { isError } from '../../base/platform/is-error.js';
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import type { Client } from '../server/clients/client.js';
 import { type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
-import { DATASET_LOST } from './dataset-loss.js';
-import { loadFileSync } from './loading/file-load.js';
+import { DATASET_LOST } from './discarded-dataset-state.js';
+import { loadFileSync } from './loading/snapshot-file-load.js';
 import type { Persistence } from './persistence.js';
 import { dumpCommands } from './dump-commands.js';
 

@@ -11,8 +11,8 @@ import type { Client } from '../server/clients/client.js';
 import { keyAt, type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
 import { DOES_NOT_FIT } from '../server/memory/process-memory.js';
 import { extensionOf, needsSteps } from '../../data/value-types/index.js';
-import { markFor } from './access-marks.js';
-import { expansionCheckOf, LargePayloads } from './large-payloads.js';
+import { markFor } from './lru-lfu-conversion.js';
+import { expansionCheckOf, LargeRestorePayloads } from './large-restore-payloads.js';
 import type { Persistence } from './persistence.js';
 import { decodePayloadIn, DumpEncoder } from './rdb/dump-payload.js';
 import { propagateRestore } from './restore-propagation.js';
@@ -21,7 +21,7 @@ import {
   configuredReader,
   UnwritableData,
   versionOfKey,
-} from './snapshot/version-choice.js';
+} from './snapshot/rdb-version-choice.js';
 
 export const RESTORED = keyEvent('Generic', 'restore');
 
@@ -38,7 +38,7 @@ const reads = commandsWith({
 });
 
 export function dumpCommands(persistence: Persistence): CommandSpec[] {
-  const largePayloads = new LargePayloads(persistence);
+  const largePayloads = new LargeRestorePayloads(persistence);
   const encoders = new Map<number, DumpEncoder>();
   const handler: CommandHandler = (client, request) => restore(persistence, largePayloads, client, request);
   const restores = commandsWith({
@@ -53,7 +53,7 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
     categories: ['dangerous'],
     keys: [keyAt(1, 'OW', 'update')],
     findLongArgument: (client, request) =>
-      LargePayloads.isLarge(request) && typeof optionsFor(client, request) !== 'string'
+      LargeRestorePayloads.isLarge(request) && typeof optionsFor(client, request) !== 'string'
         ? largePayloads.find(client, request)
         : null,
   });
@@ -125,7 +125,7 @@ interface RestoreOptions {
 
 function restore(
   persistence: Persistence,
-  largePayloads: LargePayloads,
+  largePayloads: LargeRestorePayloads,
   client: Client,
   request: Request,
 ): void {
@@ -141,7 +141,7 @@ function restore(
   // The value may borrow the input's bytes: before it is stored, a running snapshot may write the old value, but that reads no input.
   input.lendsBytes = true;
   const decoded =
-    (LargePayloads.isLarge(request) ? largePayloads.take(request) : null) ??
+    (LargeRestorePayloads.isLarge(request) ? largePayloads.take(request) : null) ??
     decodePayloadIn(
       input,
       request.buffer,

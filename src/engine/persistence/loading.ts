@@ -5,16 +5,16 @@
 
 import { DatasetLoadError } from './errors.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
-import type { Gate } from '../server/dispatch/gates.js';
-import { GateRank } from '../server/dispatch/gates.js';
+import type { Gate } from '../server/dispatch/command-gates.js';
+import { GateRank } from '../server/dispatch/command-gates.js';
 import type { Server } from '../server/server.js';
 import type { LoadingProgress } from '../server/persistence-status.js';
-import { Progress } from '../server/progress.js';
-import { MAX_BLOCK_BYTES } from './loading/file-blocks.js';
-import { FileLoad, loadFileSync } from './loading/file-load.js';
+import { ProgressTracker } from '../server/progress-tracker.js';
+import { MAX_BLOCK_BYTES } from './loading/file-block-reader.js';
+import { SnapshotFileLoad, loadFileSync } from './loading/snapshot-file-load.js';
 import { KeyspaceLoader, type LoadOptions, type SnapshotFacts } from './loading/keyspace-loader.js';
 import type { Keyspace } from '../../data/keyspace/keyspace.js';
-import { expectGrowth } from '../../data/keyspace/store/blocks.js';
+import { expectGrowth } from '../../data/keyspace/store/block-allocator.js';
 import { RdbError } from '../../data/rdb/errors.js';
 
 export const LOADING = 'LOADING Redis is loading the dataset in memory';
@@ -23,7 +23,7 @@ export const LOADING = 'LOADING Redis is loading the dataset in memory';
 const USUAL_EXPANSION = 1.5;
 
 export class Loading {
-  private progress: (LoadingProgress & { readonly pace: Progress }) | null = null;
+  private progress: (LoadingProgress & { readonly pace: ProgressTracker }) | null = null;
   private readonly gate: Gate = {
     rank: GateRank.Loading,
     refusal: (client, command) => {
@@ -42,7 +42,7 @@ export class Loading {
   begin(totalBytes: number, isAsync: boolean): void {
     const { server } = this;
     const { clock } = server.platform;
-    const pace = new Progress(clock, server.log, 'Loading the dataset');
+    const pace = new ProgressTracker(clock, server.log, 'Loading the dataset');
     this.progress = { startedAtMs: clock.nowMs(), totalBytes, loadedBytes: 0, pace, isAsync };
     server.persistenceStatus.loading = this.progress;
     server.gates.add(this.gate);
@@ -95,7 +95,7 @@ export class Loading {
     path: string,
     dropsExpired: boolean,
     done: (problem: DatasetLoadError | null, facts: SnapshotFacts | null) => void,
-  ): FileLoad | null {
+  ): SnapshotFileLoad | null {
     const { server } = this;
     const { config, platform, keyspace } = server;
     const sizeBytes = platform.disk.statusSync(path)?.sizeBytes ?? 0;
@@ -114,7 +114,7 @@ export class Loading {
       return null;
     }
     const onProgress = (bytes: number): void => this.setLoadedBytes(bytes);
-    return new FileLoad(platform, loader, { path, blockBytes, onProgress }, ended);
+    return new SnapshotFileLoad(platform, loader, { path, blockBytes, onProgress }, ended);
   }
 }
 

@@ -8,8 +8,8 @@ import type { Server } from '../server/server.js';
 import { Aof } from './aof/aof.js';
 import { aofCommands, aofDebugSubcommands } from './aof/commands.js';
 import { persistenceCommands, persistenceDebugSubcommands } from './commands.js';
-import { DatasetLoss } from './dataset-loss.js';
-import { hasOnlyCopy } from './only-copy.js';
+import { DiscardedDatasetState } from './discarded-dataset-state.js';
+import { hasOnlyCopy } from './last-data-copy-check.js';
 import { FileLocks } from './file-locks.js';
 import { followFreeSpace } from './free-space.js';
 import { Loading } from './loading.js';
@@ -28,7 +28,7 @@ export class Persistence {
   readonly aof: Aof;
   readonly temporaries: TemporaryFiles;
   readonly locks: FileLocks;
-  readonly datasetLoss: DatasetLoss;
+  readonly datasetLoss: DiscardedDatasetState;
   readonly replicaSnapshots: ReplicaSnapshots;
   /** False after DEBUG SET-SKIP-CHECKSUM-VALIDATION: RESTORE then accepts payloads with a wrong checksum. */
   verifiesChecksums = true;
@@ -41,7 +41,7 @@ export class Persistence {
     // The AOF is created before Saving, so that a shutdown makes the AOF durable before it takes a last snapshot.
     this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries, this.locks);
     this.saving = new Saving(server, this.snapshots, this.temporaries, this.locks);
-    this.datasetLoss = new DatasetLoss(server, () => this.saving.path);
+    this.datasetLoss = new DiscardedDatasetState(server, () => this.saving.path);
     this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
     followFreeSpace(server, () => this.aof.path);
     server.payloadOf = (value) =>

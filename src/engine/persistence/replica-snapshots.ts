@@ -14,7 +14,7 @@ import {
   type Reader,
   type SnapshotFormat,
   type UnwritableData,
-} from './snapshot/version-choice.js';
+} from './snapshot/rdb-version-choice.js';
 import type { Snapshots } from './snapshots.js';
 
 export interface SnapshotContents {

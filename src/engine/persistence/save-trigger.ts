@@ -5,7 +5,7 @@
  * A pure function of the state that {@link Saving} has. The caller checks whether a save can begin at this moment,
  * because another save, a rewrite or a load may be running.
  */
-import type { SavePoint } from '../../base/config/special-types.js';
+import type { SavePoint } from '../../base/config/special-directive-types.js';
 
 /** CONFIG_BGSAVE_RETRY_DELAY in Redis: the time after a failure during which no automatic save starts. */
 export const RETRY_DELAY_MS = 5000;

@@ -4,16 +4,16 @@
  */
 
 import { textFromBytes } from '../../base/resp/ascii.js';
-import { GateRank, needsDisk, type Gate } from '../server/dispatch/gates.js';
+import { GateRank, needsDisk, type Gate } from '../server/dispatch/command-gates.js';
 import type { Server } from '../server/server.js';
 import type { ShutdownOptions } from '../server/shutdown.js';
-import { DATASET_LOST } from './dataset-loss.js';
+import { DATASET_LOST } from './discarded-dataset-state.js';
 import { dueSave, type DueSave } from './save-trigger.js';
 import type { Snapshots } from './snapshots.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotFile, SynchronousSnapshotFile, type SnapshotTarget } from './snapshot/snapshot-file.js';
 import type { SnapshotWalk } from './snapshot/snapshot-walk.js';
-import { UnwritableData, type SnapshotFormat } from './snapshot/version-choice.js';
+import { UnwritableData, type SnapshotFormat } from './snapshot/rdb-version-choice.js';
 import type { FileLocks } from './file-locks.js';
 import type { TemporaryFile, TemporaryFiles } from './temporary-files.js';
 

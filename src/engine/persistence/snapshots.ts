@@ -6,7 +6,7 @@
 import { REDIS_VERSION } from '../../base/config/version.js';
 import type { RestorePolicy } from '../server/function-libraries.js';
 import type { Server } from '../server/server.js';
-import { accessReader } from './access-marks.js';
+import { accessReader } from './lru-lfu-conversion.js';
 import { NEWEST_REDIS_VERSION } from '../../data/rdb/dialect.js';
 import type { WritableRdbVersion } from '../../data/rdb/format.js';
 import type { BackLengthForm } from '../../data/rdb/listpack-size.js';
@@ -19,7 +19,7 @@ import {
   UnwritableData,
   versionOfKey,
   type Reader,
-} from './snapshot/version-choice.js';
+} from './snapshot/rdb-version-choice.js';
 import { FingerprintWalk } from './fingerprint/fingerprint-walk.js';
 import type { Fingerprint } from './fingerprint/fingerprint.js';
 

@@ -4,7 +4,7 @@
  */
 import { modeForReplacing } from '../../base/platform/file-modes.js';
 import type { Disk, FileHandle } from '../../base/platform/platform.js';
-import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/backup-storage.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { temporaryPath, UNIQUE_DIGITS } from '../../base/platform/temporary-paths.js';
 import { textFromBytes } from '../../base/resp/ascii.js';

@@ -1,7 +1,7 @@
 /** The arguments that EVAL and FCALL have in common: the number of keys, the keys, and further values. */
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import { findArgumentReads, type ArgumentReads } from './argument-reads.js';
+import { findArgumentReads, type ArgumentReads } from './argument-usage-analysis.js';
 import { ForwardedArgument } from './forwarded-argument.js';
 import { Closure, type LuaFunction, type Prototype } from './lua/function.js';
 import type { LuaTable } from './lua/table.js';

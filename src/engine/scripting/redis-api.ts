@@ -1,7 +1,7 @@
 /** `redis.*`: the functions through which scripts use the server. Each function works for the script that is running. */
 import { withoutLineBreaks } from '../../base/resp/ascii.js';
 import type { Audience } from '../server/dispatch/propagation.js';
-import { maxCallBytes } from './call-encoder.js';
+import { maxCallBytes } from './redis-call-encoder.js';
 import type { ScriptEngine } from './script-engine.js';
 import { LuaError } from './lua/error.js';
 import { InPlaceFunction } from './lua/function.js';

@@ -4,7 +4,7 @@
  */
 import { withoutLineBreaks } from '../../base/resp/ascii.js';
 import { OutputBuffer, type ChunkPool } from '../../base/resp/output-buffer.js';
-import { integerIn } from '../../base/resp/number-bytes.js';
+import { integerIn } from '../../base/resp/in-buffer-numbers.js';
 import { formatDouble } from '../../base/resp/numbers.js';
 import { sliceBytes } from '../../base/resp/bytes-to-string.js';
 import { MAX_STRING_BYTES, STRING_TOO_LONG } from '../../base/resp/string-limits.js';

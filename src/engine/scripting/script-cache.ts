@@ -10,7 +10,7 @@ import { PROCESS_IS_FULL } from '../server/memory/memory-usage.js';
 import type { ReleasableMemory } from '../server/memory/pressure.js';
 import type { Closure } from './lua/function.js';
 import { LuaSyntaxError } from './lua/error.js';
-import { RecentScripts } from './recent-scripts.js';
+import { ScriptLookupCache } from './script-lookup-cache.js';
 import { readDeclaration, type ScriptFlags } from './script-flags.js';
 import type { ScriptEngine } from './script-engine.js';
 import type { Scripting } from './scripting.js';
@@ -43,8 +43,8 @@ export class ScriptCache implements ReleasableMemory {
   /** The scripts that may be evicted, the oldest first. */
   private readonly evictable = new BytesMap<CachedScript>();
   private evictableBytes = 0;
-  private readonly recentBySha = new RecentScripts<CachedScript>();
-  private readonly recentBySource = new RecentScripts<CachedScript>();
+  private readonly recentBySha = new ScriptLookupCache<CachedScript>();
+  private readonly recentBySource = new ScriptLookupCache<CachedScript>();
   createdEngine: ScriptEngine | null = null;
   /** The estimated memory of the sources and of the compiled code. */
   bytes = 0;

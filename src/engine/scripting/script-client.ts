@@ -2,24 +2,24 @@
  * The client that runs the commands of scripts. It has no connection, and its replies become Lua values. It takes the
  * user, the database and the permissions from the client that called the script.
  */
-import { ALL_SLOTS } from '../../base/resp/all-shard-calls.js';
+import { ALL_SLOTS } from '../../base/resp/cluster-wide-script-commands.js';
 import type { Request } from '../../base/resp/request.js';
 import { requestOf } from '../../base/resp/command-writer.js';
 import type { ProtocolVersion } from '../../base/resp/reply-sink.js';
 import { Client } from '../server/clients/client.js';
 import { CommandFailure } from '../server/dispatch/command-failure.js';
 import type { Command } from '../server/dispatch/command.js';
-import { GateRank } from '../server/dispatch/gates.js';
+import { GateRank } from '../server/dispatch/command-gates.js';
 import { DOES_NOT_FIT } from '../server/memory/process-memory.js';
 import type { Server } from '../server/server.js';
-import { CallEncoder } from './call-encoder.js';
+import { RedisCallEncoder } from './redis-call-encoder.js';
 import { LuaError } from './lua/error.js';
 import type { Heap } from './lua/heap.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 import { ReplyCollector } from './reply-collector.js';
 import type { ScriptRun } from './script-run.js';
-import { ShardGuard, type Undoer } from './shard-guard.js';
+import { CrossShardGuard, type Undoer } from './cross-shard-guard.js';
 
 const SHORT_REQUEST_BYTES = 64 * 1024;
 
@@ -28,10 +28,10 @@ const STALE = 'ERR Can not execute the command on a stale replica.';
 export class ScriptClient implements Undoer {
   private readonly client: Client;
   private readonly collector: ReplyCollector;
-  private readonly encoder: CallEncoder;
+  private readonly encoder: RedisCallEncoder;
   private run: ScriptRun | null = null;
   /** Null unless the caller is a client of a cluster's proxy, and other shards have keys. */
-  private guard: ShardGuard | null = null;
+  private guard: CrossShardGuard | null = null;
   private readonly ruleOnGate = (rank: GateRank, command: Command): string | null =>
     rulingOf(this.run!, rank, command);
 
@@ -41,7 +41,7 @@ export class ScriptClient implements Undoer {
     private readonly allowsDeniedCommands: () => boolean,
     heap: Heap,
   ) {
-    this.encoder = new CallEncoder(server.commands, server.buffers);
+    this.encoder = new RedisCallEncoder(server.commands, server.buffers);
     this.collector = new ReplyCollector(server.chunkPool, heap);
     this.client = new Client(server, 0, null, 0, this.collector);
     this.client.isScript = true;
@@ -63,7 +63,7 @@ export class ScriptClient implements Undoer {
     this.guard =
       rules === null || rules.hasAllKeysOf(ALL_SLOTS)
         ? null
-        : new ShardGuard(caller, rules, run.options.origin, this);
+        : new CrossShardGuard(caller, rules, run.options.origin, this);
     client.caller = caller;
     client.tracking = caller.tracking;
     client.user = caller.user;

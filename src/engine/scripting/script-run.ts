@@ -6,8 +6,8 @@ import { requestOf } from '../../base/resp/command-writer.js';
 import type { ProtocolVersion } from '../../base/resp/reply-sink.js';
 import type { Client } from '../server/clients/client.js';
 import type { Audience } from '../server/dispatch/propagation.js';
-import type { ScriptSlots } from '../server/dispatch/slot-rules.js';
-import { describeOrigin } from '../server/dispatch/stall-watch.js';
+import type { ScriptSlots } from '../server/dispatch/cluster-slot-rules.js';
+import { describeOrigin } from '../server/dispatch/running-command-reporter.js';
 import type { ForwardedArgument } from './forwarded-argument.js';
 import { LuaError } from './lua/error.js';
 import type { LuaFunction } from './lua/function.js';
@@ -17,7 +17,7 @@ import type { LuaValue } from './lua/value.js';
 import { writeResult } from './result-writer.js';
 import type { ScriptEngine } from './script-engine.js';
 import type { ScriptFlags } from './script-flags.js';
-import type { ScriptOrigin } from './shard-guard.js';
+import type { ScriptOrigin } from './cross-shard-guard.js';
 
 /** The work between two readings of the clock. It takes about a millisecond. */
 const WORK_PER_CLOCK_READ = 20_000;

@@ -2,13 +2,13 @@
  * The scripts and functions of a server: registers their commands and runs them. The engines are created when the first
  * script arrives, so a server without scripts uses no memory for them.
  */
-import { blockCounts } from '../../data/keyspace/store/blocks.js';
+import { blockCounts } from '../../data/keyspace/store/block-allocator.js';
 import { requestOf } from '../../base/resp/command-writer.js';
 import type { Client } from '../server/clients/client.js';
-import { GateRank } from '../server/dispatch/gates.js';
+import { GateRank } from '../server/dispatch/command-gates.js';
 import type { ScriptMemory } from '../server/function-libraries.js';
 import type { Server } from '../server/server.js';
-import { DeclaredFlags } from './declared-flags.js';
+import { ScriptCommandFlags } from './script-command-flags.js';
 import { evalCommands } from './eval-commands.js';
 import type { ForwardedArgument } from './forwarded-argument.js';
 import { functionCommands } from './functions/commands.js';
@@ -30,7 +30,7 @@ import { scriptCommand } from './script-commands.js';
 import { ScriptEngine } from './script-engine.js';
 import type { ScriptFlags } from './script-flags.js';
 import { ScriptRun } from './script-run.js';
-import type { ScriptOrigin } from './shard-guard.js';
+import type { ScriptOrigin } from './cross-shard-guard.js';
 
 const BUSY_SCRIPT = 'BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.';
 const BUSY_FUNCTION =
@@ -60,7 +60,7 @@ export class Scripting implements ScriptHost {
   running: ScriptRun | null = null;
   readonly cache: ScriptCache;
   readonly functions: FunctionStore;
-  readonly declaredFlags = new DeclaredFlags();
+  readonly declaredFlags = new ScriptCommandFlags();
   redisVersion: string;
   private allowsDeniedCommands = false;
   private hasRunSinceCron = false;

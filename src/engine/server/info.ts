@@ -1,5 +1,5 @@
 /** The sections of INFO. Each component of the server registers its own. */
-import { oneLine } from '../../base/log/one-line.js';
+import { oneLine } from '../../base/log/newline-escaping.js';
 import { BytesSet } from '../../base/resp/bytes-map.js';
 
 /** A text as one value of a list such as `name=a,status=ok`. Its commas are escaped, so that it cannot add values. */

@@ -2,13 +2,13 @@
  * The state of saving and loading, for INFO. Persistence updates it. Without persistence it keeps its initial
  * values.
  */
-import type { Progress } from './progress.js';
+import type { ProgressTracker } from './progress-tracker.js';
 
 export interface LoadingProgress {
   readonly startedAtMs: number;
   readonly totalBytes: number;
   loadedBytes: number;
-  readonly pace: Pick<Progress, 'secondsLeft'>;
+  readonly pace: Pick<ProgressTracker, 'secondsLeft'>;
   /** True if clients read the old dataset until the end (diskless loading into a second dataset). */
   readonly isAsync: boolean;
 }

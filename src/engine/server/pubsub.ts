@@ -1,13 +1,13 @@
 /** Subscriptions to channels and patterns, and delivery of messages. */
 import { BytesMap, type BytesSet } from '../../base/resp/bytes-map.js';
-import { isEventChannel } from '../../base/resp/event-channels.js';
-import { UNRETAINED_NOTICE } from '../../base/resp/message-notices.js';
+import { isEventChannel } from '../../base/resp/keyspace-event-channels.js';
+import { UNRETAINED_NOTICE } from '../../base/resp/pubsub-control-lines.js';
 import { matchesGlob } from '../../base/resp/glob.js';
 import { payloadText, type Payload } from '../../base/resp/pubsub-payload.js';
 import type { Client } from './clients/client.js';
-import { writeMessage, type Message } from './clients/message.js';
+import { writeMessage, type Message } from './clients/push-messages.js';
 import { Subscriptions } from './clients/subscriptions.js';
-import { takeRankNotice, type RetainedMessages } from './retained-messages.js';
+import { takeRankNotice, type RetainedMessages } from './retained-pubsub-messages.js';
 
 type SubscriberMap = BytesMap<Set<Client>>;
 

@@ -12,31 +12,31 @@ import { AccessFrequency } from '../../data/keyspace/access-frequency.js';
 import { Keyspace, type KeyspaceHooks } from '../../data/keyspace/keyspace.js';
 import type { Value } from '../../data/keyspace/value.js';
 import type { Logger } from '../../base/log/logger.js';
-import { knobsOf, type Knobs } from '../../base/platform/knobs.js';
+import { knobsOf, type Knobs } from '../../base/platform/tuning-constants.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Listener, Platform, Timer } from '../../base/platform/platform.js';
 import { SteadyClock } from '../../base/platform/steady-clock.js';
 import { ChunkPool } from '../../base/resp/output-buffer.js';
 import { Acl } from './acl/acl.js';
-import { DISK_ERROR_STATUS, type Administration } from './administration.js';
-import { BeforeReplies } from './before-replies.js';
+import { DISK_ERROR_STATUS, type Administration } from './administration-hooks.js';
+import { PreReplyHooks } from './pre-reply-hooks.js';
 import type { Client } from './clients/client.js';
 import { addressOf, Clients } from './clients/clients.js';
-import { HeldReplies } from './clients/held-replies.js';
+import { RepliesAwaitingDurability } from './clients/replies-awaiting-durability.js';
 import type { ClusterMessaging } from './cluster-messaging.js';
 import { CronTimer } from './cron-timer.js';
 import { CommandTable } from './dispatch/command-table.js';
 import type { Command, CommandHandler } from './dispatch/command.js';
-import { SharedLinks } from './clients/shared-links.js';
+import { MultiplexedProxyLinks } from './clients/multiplexed-proxy-links.js';
 import { Dispatcher } from './dispatch/dispatcher.js';
-import { Gates } from './dispatch/gates.js';
-import { LongArguments } from './dispatch/long-arguments.js';
-import { Pause } from './dispatch/pause.js';
+import { CommandGates } from './dispatch/command-gates.js';
+import { IncrementalArgumentParsing } from './dispatch/incremental-argument-parsing.js';
+import { ClientPause } from './dispatch/client-pause.js';
 import { Propagation } from './dispatch/propagation.js';
 import { RunQueue } from './dispatch/run-queue.js';
-import type { SlotRules } from './dispatch/slot-rules.js';
-import { StallWatch } from './dispatch/stall-watch.js';
-import { Suspension } from './dispatch/suspension.js';
+import type { SlotRules } from './dispatch/cluster-slot-rules.js';
+import { RunningCommandReporter } from './dispatch/running-command-reporter.js';
+import { ScriptSuspension } from './dispatch/script-suspension.js';
 import {
   NO_SCRIPT_MEMORY,
   type FunctionLibraries,
@@ -45,11 +45,11 @@ import {
 } from './function-libraries.js';
 import { Info } from './info.js';
 import { Blocking } from './keys/blocking.js';
-import { KeyHolds } from './keys/key-holds.js';
+import { MigratingKeyLocks } from './keys/migrating-key-locks.js';
 import { Notifications } from './keys/notifications.js';
-import type { TargetCopies } from './keys/target-copies.js';
-import { Tracking } from './keys/tracking.js';
-import { Watching } from './keys/watching.js';
+import type { TargetCopies } from './keys/migration-duplicate-keys.js';
+import { ClientSideCaching } from './keys/client-side-caching.js';
+import { WatchedKeys } from './keys/watched-keys.js';
 import { FsyncStall } from './fsync-stall.js';
 import { ActiveExpiry } from './memory/active-expiry.js';
 import { Compaction } from './memory/compaction.js';
@@ -63,11 +63,11 @@ import { LatencyMonitor } from './statistics/latency-monitor.js';
 import { formatForMonitor } from './statistics/argument-truncation.js';
 import { createCommandLogs, type CommandLogs } from './statistics/command-log.js';
 import { Statistics } from './statistics/statistics.js';
-import { DatasetClock } from './dataset-clock.js';
+import { ExpiryClock } from './expiry-clock.js';
 import { wallMicroseconds } from './statistics/wall-clock.js';
 import { ServerTls } from './tls/server-tls.js';
 import type { BufferSource } from '../../base/resp/shared-buffer.js';
-import { allocateBuffer, freeBlock } from '../../data/keyspace/store/blocks.js';
+import { allocateBuffer, freeBlock } from '../../data/keyspace/store/block-allocator.js';
 
 /** Memory of the replication stream. The server has one copy of it for all replicas. */
 export interface ReplicationMemory {
@@ -129,23 +129,23 @@ export class Server {
   readonly chunkPool: ChunkPool;
   readonly statistics = new Statistics();
   readonly propagation: Propagation;
-  readonly gates = new Gates();
-  readonly heldReplies = new HeldReplies();
+  readonly gates = new CommandGates();
+  readonly heldReplies = new RepliesAwaitingDurability();
   readonly pubsub = new PubSub();
   readonly notifications: Notifications;
   readonly blocking: Blocking;
-  readonly pause: Pause;
-  readonly keyHolds: KeyHolds;
-  readonly longArguments: LongArguments;
+  readonly pause: ClientPause;
+  readonly keyHolds: MigratingKeyLocks;
+  readonly longArguments: IncrementalArgumentParsing;
   readonly shutdown: Shutdown;
   readonly clients: Clients;
-  readonly sharedLinks = new SharedLinks(this);
+  readonly sharedLinks = new MultiplexedProxyLinks(this);
   readonly dispatcher: Dispatcher;
   readonly runQueue: RunQueue;
-  readonly tracking: Tracking;
-  readonly watching: Watching;
-  readonly suspension: Suspension;
-  readonly stalls = new StallWatch(this);
+  readonly tracking: ClientSideCaching;
+  readonly watching: WatchedKeys;
+  readonly suspension: ScriptSuspension;
+  readonly stalls = new RunningCommandReporter(this);
   readonly activeExpiry: ActiveExpiry;
   readonly slotDeletion: SlotDeletion;
   readonly commandLogs: CommandLogs;
@@ -189,7 +189,7 @@ export class Server {
   /** The time of this turn on a clock that never jumps, for measuring durations. */
   steadyNowMs = 0;
   readonly steadyClock: SteadyClock;
-  readonly datasetClock: DatasetClock;
+  readonly datasetClock: ExpiryClock;
   /** Whether expired keys that no client accesses must not be deleted yet. Replication sets this function. */
   keepsExpiredKeys: () => boolean = () => false;
   /** Whether a migration owns the dataset, so that this server neither expires nor evicts keys. */
@@ -223,7 +223,7 @@ export class Server {
   /** DEBUG subcommands that other components register (RELOAD, LOADAOF and others), by lower-case name. */
   readonly debugSubcommands = new Map<string, CommandHandler>();
 
-  readonly beforeReplies = new BeforeReplies();
+  readonly beforeReplies = new PreReplyHooks();
   readonly cronTimer: CronTimer;
   /** Periodic tasks. They run ten times a second, unless the server is idle. */
   readonly cronTasks: ((nowMs: number) => void)[] = [];
@@ -263,7 +263,7 @@ export class Server {
     this.chunkPool = new ChunkPool(this.buffers);
     this.propagation = new Propagation(this.buffers);
     this.steadyClock = new SteadyClock(dependencies.platform.clock);
-    this.datasetClock = new DatasetClock(dependencies.platform.clock);
+    this.datasetClock = new ExpiryClock(dependencies.platform.clock);
     this.config = dependencies.config;
     this.configWriter = new ConfigWriter(dependencies.config, dependencies.platform.disk);
     this.log = dependencies.log;
@@ -288,9 +288,9 @@ export class Server {
       (key) => this.cluster?.isForeign(key) === true,
     );
     this.blocking = new Blocking(this);
-    this.pause = new Pause(this);
-    this.keyHolds = new KeyHolds(this);
-    this.longArguments = new LongArguments(this);
+    this.pause = new ClientPause(this);
+    this.keyHolds = new MigratingKeyLocks(this);
+    this.longArguments = new IncrementalArgumentParsing(this);
     this.shutdown = new Shutdown({
       log: this.log,
       timers: this.platform.timers,
@@ -314,11 +314,11 @@ export class Server {
     this.cronTimer = new CronTimer(this.platform.timers, () => this.cron(), mayIdle);
     this.dispatcher = new Dispatcher(this);
     this.runQueue = new RunQueue(this, this.dispatcher.timing, () => this.finishTurn());
-    this.suspension = new Suspension(this);
+    this.suspension = new ScriptSuspension(this);
     this.fsyncStall = new FsyncStall(this.log);
     this.memory = new MemoryUsage(this);
     this.compaction = new Compaction(this);
-    this.tracking = new Tracking({
+    this.tracking = new ClientSideCaching({
       gates: this.gates,
       observed: this.keyspace.observed,
       findClient: (id) => this.clients.find(id),
@@ -326,7 +326,7 @@ export class Server {
       maxKeys: () => this.config.values['tracking-table-max-keys'],
       scheduleTurnEnd: () => this.scheduleTurnEnd(),
     });
-    this.watching = new Watching();
+    this.watching = new WatchedKeys();
     this.activeExpiry = new ActiveExpiry(this.keyspace, () => this.config.values['active-expire-effort']);
     this.slotDeletion = new SlotDeletion(this);
     this.keyspace.hooks = this.keyspaceHooks();

@@ -5,10 +5,10 @@
  * such as saving, and may refuse. Then {@link Shutdown.exit} stops the server. Before that a shutdown can be aborted, and a refusal leaves
  * the server running as before.
  */
-import type { ShutdownOption } from '../../base/config/special-types.js';
+import type { ShutdownOption } from '../../base/config/special-directive-types.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Timer, Timers } from '../../base/platform/platform.js';
-import type { Pause } from './dispatch/pause.js';
+import type { ClientPause } from './dispatch/client-pause.js';
 
 export interface ShutdownOptions {
   /** `default`: save if save points are configured. */
@@ -49,7 +49,7 @@ export interface ShutdownParticipant {
 export interface ShutdownContext {
   readonly log: Logger;
   readonly timers: Pick<Timers, 'after'>;
-  readonly pause: Pick<Pause, 'begin' | 'end'>;
+  readonly pause: Pick<ClientPause, 'begin' | 'end'>;
   readonly nowMs: () => number;
   /** `shutdown-timeout` in milliseconds. */
   readonly timeoutMs: () => number;

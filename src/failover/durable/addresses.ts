@@ -5,8 +5,8 @@ import {
   type GroupMember,
   type GroupRecord,
   type MemberAddress,
-} from './group-record.js';
-import type { ServerFacts } from './machine-types.js';
+} from './membership-record.js';
+import type { ServerFacts } from './state-machine-types.js';
 
 export function isSameAddress(a: MemberAddress, b: MemberAddress): boolean {
   return a.host === b.host && a.port === b.port;

@@ -6,14 +6,14 @@
  */
 import type { VoterStatus } from './voter-status.js';
 import { savingDelayMs } from './disk-latency.js';
-import { isOtherGroup } from './follow-rules.js';
-import type { GroupRecord, MemberAddress } from './group-record.js';
+import { isOtherGroup } from './master-acceptance-rules.js';
+import type { GroupRecord, MemberAddress } from './membership-record.js';
 import { invariant } from './invariant.js';
-import { MemberSearch } from './member-search.js';
-import type { Campaign, PreVoteTally } from './policy.js';
-import type { PollResponse, Poll, Poller } from './poll.js';
+import { MemberAddressSearch } from './member-address-search.js';
+import type { Campaign, PreVoteTally } from './election-policy.js';
+import type { PollResponse, MemberPoll, Poller } from './member-poll.js';
 import { votesNeeded } from './quorum.js';
-import type { GroupRandom, Step } from './machine-types.js';
+import type { GroupRandom, Step } from './state-machine-types.js';
 import {
   decideElection,
   lacksResponses,
@@ -24,7 +24,7 @@ import {
 } from './election-rule.js';
 import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
 import { SKEW_MS, STALL_MS } from './timeouts.js';
-import { waitAfterElection, type Wait } from './wait-reason.js';
+import { waitAfterElection, type Wait } from './unavailability-reason.js';
 import type { VoterState } from './voter-state.js';
 
 export interface ElectionWin {
@@ -49,11 +49,11 @@ export interface ElectionLoss {
 
 export type Outcome = ElectionWin | ElectionLoss;
 
-type PreVote = { readonly kind: 'pre-vote'; readonly poll: Poll };
+type PreVote = { readonly kind: 'pre-vote'; readonly poll: MemberPoll };
 /** The vote phase. The candidate persists its own promise, in `revision`, while the members respond. */
 type Vote = {
   readonly kind: 'vote';
-  readonly poll: Poll;
+  readonly poll: MemberPoll;
   readonly term: Term;
   readonly revision: number;
   /** The addresses that responded to a complete pre-vote; null if the candidate did not wait for its end. */
@@ -64,7 +64,7 @@ type Vote = {
 /** Enough members have voted, but the old master may answer reads until its lease ends. */
 type LeaseWait = {
   readonly kind: 'lease-wait';
-  readonly poll: Poll;
+  readonly poll: MemberPoll;
   readonly victory: ElectionWin;
   readonly untilMs: number;
 };
@@ -74,7 +74,7 @@ export class Candidacy {
   #phase: Phase = { kind: 'backoff', untilMs: -Infinity };
   #retries = 0;
   readonly #selfAddresses: MemberAddress[] = [];
-  readonly #search: MemberSearch;
+  readonly #search: MemberAddressSearch;
 
   constructor(
     private readonly member: VoterState,
@@ -85,7 +85,7 @@ export class Candidacy {
     /** The promised term of a replica that is not polled, because the membership record does not name it. */
     private readonly replicaPromise: Term = NO_TERM,
   ) {
-    this.#search = new MemberSearch(member, record);
+    this.#search = new MemberAddressSearch(member, record);
   }
 
   get wakeAtMs(): number {
@@ -264,7 +264,7 @@ export class Candidacy {
     return defeat({ kind: 'outbid', by: promised, isMaster: false });
   }
 
-  #recordSelfAddresses({ responses }: Poll): void {
+  #recordSelfAddresses({ responses }: MemberPoll): void {
     for (const { address, status } of responses) {
       if (this.member.isLocalId(status.id) && !this.#selfAddresses.includes(address))
         this.#selfAddresses.push(address);
@@ -275,13 +275,13 @@ export class Candidacy {
    * The statuses of all responders, the candidate's first. Responses from the candidate itself are dropped, because another member's
    * address can lead back to it.
    */
-  #statuses({ facts }: Step, poll: Poll): VoterStatus[] {
+  #statuses({ facts }: Step, poll: MemberPoll): VoterStatus[] {
     const others = poll.responses.map(({ status }) => status).filter(({ id }) => !this.member.isLocalId(id));
     return [{ isMaster: false, ...this.member.describe(facts) }, ...others];
   }
 }
 
-export function defeat(why: ElectionRefusal, poll?: Poll): ElectionLoss {
+export function defeat(why: ElectionRefusal, poll?: MemberPoll): ElectionLoss {
   const master = poll?.responses.find(({ status }) => status.isMaster) ?? null;
   const ahead = poll?.responses.find(({ status }) => why.kind === 'behind' && status.id === why.best);
   return { kind: 'lost', why, master, ahead };

@@ -6,9 +6,9 @@
  */
 import * as v from 'valibot';
 import { compareHistories, serializeHistory, type HistoryPosition } from './history-position.js';
-import type { SaveProgress } from './save-progress.js';
-import type { LoadedDataset, LogFacts } from './machine-types.js';
-import { historyShape, lenient } from './shapes.js';
+import type { StateSaveTracker } from './state-save-tracker.js';
+import type { LoadedDataset, LogFacts } from './state-machine-types.js';
+import { historyShape, lenient } from './json-schemas.js';
 
 export type DurabilityClaim =
   /** Each write reached the kernel before it was acknowledged. The claim holds while the kernel keeps its page cache. */
@@ -50,7 +50,7 @@ export function isClaimTrue(
 }
 
 /**
- * The claim that is as true for an AOF truncated at `mark` as the given claim is for the untruncated AOF (history-offer.ts).
+ * The claim that is as true for an AOF truncated at `mark` as the given claim is for the untruncated AOF (rewind-points.ts).
  * @param end the last position of the untruncated AOF
  * @param isComplete the last write of that AOF is complete
  */
@@ -78,7 +78,7 @@ export class DurabilityClaims {
   /** A stronger claim becomes possible as soon as more of the AOF is written or synced. */
   awaitsLog = false;
 
-  constructor(private readonly saves: SaveProgress) {}
+  constructor(private readonly saves: StateSaveTracker) {}
 
   get isSettled(): boolean {
     return this.saves.hasSaved(this.#revision);

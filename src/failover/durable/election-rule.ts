@@ -18,7 +18,7 @@ import {
   type GroupRecord,
   type MemberAddress,
   type Membership,
-} from './group-record.js';
+} from './membership-record.js';
 import { compareHistories } from './history-position.js';
 import { votesNeeded, onlyInSyncServerOf, writeSets, type WriteSets } from './quorum.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';

@@ -12,11 +12,11 @@ import {
   hasDissolved,
   isOtherGroup,
   type FollowingRefusal,
-} from './follow-rules.js';
-import type { GroupMember, GroupRecord } from './group-record.js';
+} from './master-acceptance-rules.js';
+import type { GroupMember, GroupRecord } from './membership-record.js';
 import { compareHistories } from './history-position.js';
 import { isFormed } from './quorum.js';
-import type { ServerFacts, Step } from './machine-types.js';
+import type { ServerFacts, Step } from './state-machine-types.js';
 import { compareTerms, type MemberId } from './term.js';
 import type { VoterState } from './voter-state.js';
 

@@ -7,28 +7,28 @@
  * operator's ACCEPT-LOSS overrides it, and timeouts affect only availability.
  *
  * The master acknowledges a write when a quorum of in-sync replicas has it (quorum.ts). Who votes and who is in sync is stored in the
- * membership record (group-record.ts), which the leader appends to the stream and changes by joint consensus (leader.ts). A server leads
+ * membership record (membership-record.ts), which the leader appends to the stream and changes by joint consensus (leader.ts). A server leads
  * only after it has won an election, or when it founds a new group. A candidate first runs a pre-vote, which disturbs nobody, and then
  * collects promises: persisted votes to ignore the masters of earlier terms (candidacy.ts, voter.ts). It wins with a quorum of promises if
  * the responses also prove that it has every acknowledged write (election-rule.ts), and it leads when the old master's read lease has expired.
- * A policy (policy.ts) decides when to campaign and whom to follow. It can delay or veto an election, but cannot win one.
+ * A policy (election-policy.ts) decides when to campaign and whom to follow. It can delay or veto an election, but cannot win one.
  *
  * This file has the roles (follower, elected, saving, leader, deposed) and the transitions between them. The machine is pure: `step` takes
- * an event, the time and the server's facts, and returns the state to persist and the actions to perform (machine-types.ts). An action that depends
+ * an event, the time and the server's facts, and returns the state to persist and the actions to perform (state-machine-types.ts). An action that depends
  * on persisted state is returned only after the event `persisted`.
  */
 import type { VoterStatus } from './voter-status.js';
 import { Candidacy, type ElectionLoss, type ElectionWin } from './candidacy.js';
-import { CatchUp } from './catch-up.js';
+import { CandidateCatchUp } from './candidate-catch-up.js';
 import { ElectionTimer } from './election-timer.js';
-import { foundingRecord, successorRecord } from './first-record.js';
+import { foundingRecord, successorRecord } from './initial-membership-record.js';
 import { Follower } from './follower.js';
-import { hasDissolved, yieldsToOtherGroup } from './follow-rules.js';
-import type { GroupRecord } from './group-record.js';
+import { hasDissolved, yieldsToOtherGroup } from './master-acceptance-rules.js';
+import type { GroupRecord } from './membership-record.js';
 import { invariant } from './invariant.js';
 import { Leader } from './leader.js';
-import type { Campaign, MachineView, CampaignTrigger, Policy } from './policy.js';
-import { Poller } from './poll.js';
+import type { Campaign, MachineView, CampaignTrigger, Policy } from './election-policy.js';
+import { Poller } from './member-poll.js';
 import { SeenPeers } from './seen-peers.js';
 import type {
   CampaignRequest,
@@ -39,12 +39,12 @@ import type {
   TimedFacts,
   ServerFacts,
   Step,
-} from './machine-types.js';
+} from './state-machine-types.js';
 import { describeElectionRefusal, lacksResponses, type ElectionRefusal } from './election-rule.js';
 import { compareTerms, forcedTermAfter, NO_TERM, type MemberId, type Term } from './term.js';
 import { GIVE_UP_MS, REFUSAL_REPORT_MS } from './timeouts.js';
 import { Voter } from './voter.js';
-import type { Wait } from './wait-reason.js';
+import type { Wait } from './unavailability-reason.js';
 import { VoterState } from './voter-state.js';
 
 /**
@@ -113,7 +113,7 @@ export class GroupMachine implements MachineView {
   #hasStarted = false;
   #isEnabled = false;
   readonly #poller = new Poller();
-  readonly #catchUp: CatchUp;
+  readonly #catchUp: CandidateCatchUp;
   /** The election attempt in progress, in any role. A leader goes on leading during its pre-vote. */
   #candidacy: Candidacy | null = null;
   /** The callers that wait for the end of the candidacy. */
@@ -135,7 +135,7 @@ export class GroupMachine implements MachineView {
     this.member = new VoterState(random);
     this.follower = new Follower(this.member);
     this.voter = new Voter(this.member);
-    this.#catchUp = new CatchUp(this.member);
+    this.#catchUp = new CandidateCatchUp(this.member);
     this.policyFor = policiesOf(this);
   }
 

@@ -13,10 +13,10 @@ import {
   membershipsOf,
   type GroupMember,
   type GroupRecord,
-} from './group-record.js';
+} from './membership-record.js';
 import type { HistoryPosition } from './history-position.js';
 import { nextRecord, revertedRecord, type MembershipFacts } from './membership-change.js';
-import type { Poller } from './poll.js';
+import type { Poller } from './member-poll.js';
 import {
   onlyInSyncServerOf,
   hasQuorum,
@@ -29,7 +29,7 @@ import {
 } from './quorum.js';
 import { QuorumCheck } from './quorum-check.js';
 import { asMember, ReplicaTracker } from './replica-tracker.js';
-import type { GroupAction, ReplicaLink, ServerFacts, Step } from './machine-types.js';
+import type { GroupAction, ReplicaLink, ServerFacts, Step } from './state-machine-types.js';
 import type { MemberId } from './term.js';
 import {
   INITIAL_MEMBERS_WAIT_MS,
@@ -37,7 +37,7 @@ import {
   SHORT_ABSENCE_MS,
   REPLICA_SILENCE_MS,
 } from './timeouts.js';
-import { waitOfMaster, type Wait } from './wait-reason.js';
+import { waitOfMaster, type Wait } from './unavailability-reason.js';
 import { WitnessTracker } from './witness-tracker.js';
 import type { VoterState } from './voter-state.js';
 

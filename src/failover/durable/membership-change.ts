@@ -12,10 +12,10 @@ import {
   type GroupMember,
   type GroupRecord,
   type Membership,
-} from './group-record.js';
+} from './membership-record.js';
 import type { HistoryPosition } from './history-position.js';
 import { hasWitness } from './quorum.js';
-import type { ServerFacts } from './machine-types.js';
+import type { ServerFacts } from './state-machine-types.js';
 import type { MemberId } from './term.js';
 import { SHORT_ABSENCE_MS } from './timeouts.js';
 

@@ -1,10 +1,10 @@
 /** The state that a voter of a durable group keeps across restarts, and its format in `durable-group-file`. */
 import * as v from 'valibot';
-import { formatRecord, recordShape, type GroupRecord } from './group-record.js';
+import { formatRecord, recordShape, type GroupRecord } from './membership-record.js';
 import { claimShape, serializeClaim, type DurabilityClaim } from './durability-claim.js';
-import { olderStateEntries, writtenOlderState, type OlderState } from './older-files.js';
+import { olderStateEntries, writtenOlderState, type OlderState } from './legacy-group-files.js';
 import { formatTerm, NO_TERM, type MemberId, type Term } from './term.js';
-import { decodeJson, lenient, memberIdShape, memberIdsShape, termShape } from './shapes.js';
+import { decodeJson, lenient, memberIdShape, memberIdsShape, termShape } from './json-schemas.js';
 
 export interface PersistentState {
   readonly id: MemberId;
@@ -18,7 +18,7 @@ export interface PersistentState {
   readonly older: OlderState;
 }
 
-/** @param origin distinguishes the group file from copies of it (replication/group/group-file.ts) */
+/** @param origin distinguishes the group file from copies of it (replication/group/group-state-file.ts) */
 export function formatState(state: PersistentState, origin?: string): string {
   const { id, formerIds, inheritedIds, promised, record, claim, older } = state;
   const fields = {

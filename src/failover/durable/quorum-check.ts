@@ -11,10 +11,16 @@
  */
 import { addressesOf, hasReplacedMember, isSameAddress, localAddressesOf } from './addresses.js';
 import { hasOrHadId } from './voter-status.js';
-import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
-import type { PollResponse, Poll, Poller } from './poll.js';
+import {
+  allMembers,
+  hasMember,
+  membershipsOf,
+  type GroupMember,
+  type GroupRecord,
+} from './membership-record.js';
+import type { PollResponse, MemberPoll, Poller } from './member-poll.js';
 import { acknowledgementsNeeded, hasFormed, isFormed } from './quorum.js';
-import type { ReplicaLink, Step } from './machine-types.js';
+import type { ReplicaLink, Step } from './state-machine-types.js';
 import { compareTerms, NO_TERM, type MemberId } from './term.js';
 import { RESPONSE_TIMEOUT_MS, RETRY_MS } from './timeouts.js';
 import type { WitnessTracker } from './witness-tracker.js';
@@ -26,8 +32,8 @@ export class QuorumCheck {
   /** Since when the master has had too few replicas. */
   #shortSinceMs: number | null = null;
   #nextPollMs = Infinity;
-  #poll: Poll | null = null;
-  #lastPoll: Poll | null = null;
+  #poll: MemberPoll | null = null;
+  #lastPoll: MemberPoll | null = null;
   /** The last membership record that was sent to the servers that must learn it immediately. */
   #announced: GroupRecord | null = null;
 

@@ -5,7 +5,7 @@ import {
   type GroupMember,
   type GroupRecord,
   type Membership,
-} from './group-record.js';
+} from './membership-record.js';
 import { compareHistories, type HistoryPosition } from './history-position.js';
 import type { MemberId } from './term.js';
 

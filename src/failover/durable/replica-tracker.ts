@@ -5,8 +5,8 @@
  * term that it does not know, and later report a history that is shorter than its real one.
  */
 import { isSameAddress } from './addresses.js';
-import type { GroupMember } from './group-record.js';
-import type { ReplicaLink, Step } from './machine-types.js';
+import type { GroupMember } from './membership-record.js';
+import type { ReplicaLink, Step } from './state-machine-types.js';
 import type { MemberId } from './term.js';
 import { REPLICA_SILENCE_MS } from './timeouts.js';
 

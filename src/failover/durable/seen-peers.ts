@@ -1,6 +1,6 @@
 /** A server remembers the groups and replicas that it has met, so that it can tell a new group from one whose master has lost its data. */
 import { MAX_ADDRESS_HINTS, type DissolvedGroup, type VoterStatus } from './voter-status.js';
-import type { GroupRecord } from './group-record.js';
+import type { GroupRecord } from './membership-record.js';
 import { hasFormed } from './quorum.js';
 
 const MAX_DISSOLVED_GROUPS = 8;

@@ -8,7 +8,7 @@ import {
   membershipsOf,
   type GroupRecord,
   type MemberAddress,
-} from './group-record.js';
+} from './membership-record.js';
 import {
   groupOfStoredTerm,
   justAfter,
@@ -18,17 +18,17 @@ import {
 } from './history-position.js';
 import { invariant } from './invariant.js';
 import { isClaimTrue, DurabilityClaims, type LogOffsets } from './durability-claim.js';
-import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './older-files.js';
+import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './legacy-group-files.js';
 import type { PersistentState } from './persistent-state.js';
-import { SaveProgress } from './save-progress.js';
-import type { GroupRandom, LoadedDataset, ServerFacts, StartupState } from './machine-types.js';
+import { StateSaveTracker } from './state-save-tracker.js';
+import type { GroupRandom, LoadedDataset, ServerFacts, StartupState } from './state-machine-types.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
 
 /** The number of former ids that are kept besides those that the record names. A later record of the master may name them. */
 const MAX_FORMER_IDS = 8;
 
 export class VoterState {
-  readonly saves = new SaveProgress();
+  readonly saves = new StateSaveTracker();
   readonly claims = new DurabilityClaims(this.saves);
   id: MemberId;
   formerIds: readonly MemberId[] = [];

@@ -4,7 +4,7 @@
  */
 import * as v from 'valibot';
 import { PROTOCOL_VERSION } from '../protocol-version.js';
-import { declarationShape, type MemberDeclaration } from './declaration.js';
+import { declarationShape, type MemberDeclaration } from './member-declaration.js';
 import {
   addressShape,
   formatAddress,
@@ -12,7 +12,7 @@ import {
   parseRecord,
   type GroupRecord,
   type MemberAddress,
-} from './group-record.js';
+} from './membership-record.js';
 import { NO_HISTORY, serializeHistory, type HistoryPosition } from './history-position.js';
 import { compareTerms, formatTerm, type MemberId, type Term } from './term.js';
 import { impliedAnswerVersion, VERSION_6_ANSWER_FIELDS } from './version-6.js';
@@ -26,7 +26,7 @@ import {
   termShape,
   textOf,
   validItems,
-} from './shapes.js';
+} from './json-schemas.js';
 
 /** A group that its master dissolved in `term`, because durable mode was switched off. */
 export interface DissolvedGroup {

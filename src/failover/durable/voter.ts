@@ -4,8 +4,8 @@
  */
 import { PROTOCOL_VERSION } from '../protocol-version.js';
 import type { VoterStatus } from './voter-status.js';
-import { formatRecord, parseAddress, parseRecord, type GroupRecord } from './group-record.js';
-import type { Step } from './machine-types.js';
+import { formatRecord, parseAddress, parseRecord, type GroupRecord } from './membership-record.js';
+import type { Step } from './state-machine-types.js';
 import { compareTerms, formatTerm, NO_TERM, parseTerm, type Term } from './term.js';
 import { impliedVoteVersion } from './version-6.js';
 import type { VoterState } from './voter-state.js';

@@ -12,8 +12,8 @@ import {
   type GroupMember,
   type GroupRecord,
   type MemberAddress,
-} from './group-record.js';
-import type { PollResponse, Poll } from './poll.js';
+} from './membership-record.js';
+import type { PollResponse, MemberPoll } from './member-poll.js';
 import { compareTerms, type MemberId } from './term.js';
 
 export class WitnessTracker {
@@ -28,7 +28,7 @@ export class WitnessTracker {
   }
 
   /** Processes the witnesses' responses without waiting for the end of the poll, because writes may be waiting for them. */
-  observe(record: GroupRecord, configured: MemberAddress | null, poll: Poll | null): void {
+  observe(record: GroupRecord, configured: MemberAddress | null, poll: MemberPoll | null): void {
     const listed = configured === null ? [] : [configured];
     this.#configured = configured;
     this.addresses = [...listed, ...witnessesIn(record).filter((each) => !hasAddress(listed, each))];

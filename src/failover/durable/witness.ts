@@ -3,9 +3,9 @@
  * response may be sent only when its state is on disk.
  */
 import type { VoterStatus } from './voter-status.js';
-import { compareRecords, type GroupRecord } from './group-record.js';
+import { compareRecords, type GroupRecord } from './membership-record.js';
 import { NO_HISTORY } from './history-position.js';
-import { olderStateAt } from './older-files.js';
+import { olderStateAt } from './legacy-group-files.js';
 import type { PersistentState } from './persistent-state.js';
 import { hasFormed } from './quorum.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';

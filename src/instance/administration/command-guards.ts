@@ -7,7 +7,7 @@ import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import { adviceForDefaultUser } from './default-user.js';
-import { FENCE, harmOf } from './harmful-values.js';
+import { FENCE, harmOf } from './unsafe-config-values.js';
 import { MEMBER_COMMAND, INTERNAL_USER_PREFIX } from './member-protocol.js';
 
 const CHANGE_MEMBERS_ADVICE = 'The members keep the group as their list says. Change --members.';

@@ -9,7 +9,7 @@ import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import type { Server } from '../../engine/server/server.js';
-import { ChangeLog } from './change-log.js';
+import { ConfigChangeLog } from './config-change-log.js';
 import {
   isSameValue,
   NO_CHANGES,
@@ -19,10 +19,10 @@ import {
   type Changes,
   type Subject,
   type SubjectValue,
-} from './changes.js';
+} from './config-changes.js';
 import { isPasswordRule } from './default-user.js';
 import { isGroupWide } from './command-guards.js';
-import { harmOf } from './harmful-values.js';
+import { harmOf } from './unsafe-config-values.js';
 import { INTERNAL_USER_PREFIX } from './member-protocol.js';
 
 const PERMISSIONS = { protectedAllowed: false, loading: false };
@@ -33,7 +33,7 @@ export class GroupSettings {
   /** The directives in `--config` whose values CONFIG SET would refuse as harmful to the group. */
   readonly harmful: readonly Subject[];
   readonly startupValues: ReadonlyMap<Subject, SubjectValue>;
-  readonly changes = new ChangeLog(NO_CHANGES);
+  readonly changes = new ConfigChangeLog(NO_CHANGES);
   /** Grows with each new change. */
   revision = 0;
 

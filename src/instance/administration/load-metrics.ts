@@ -1,5 +1,5 @@
 /** The load metrics that a server reports to its member. */
-import { describeOrigin } from '../../engine/server/dispatch/stall-watch.js';
+import { describeOrigin } from '../../engine/server/dispatch/running-command-reporter.js';
 import type { Server } from '../../engine/server/server.js';
 
 /** CPU usage is sampled over at least this time, which spans several periods of a CPU quota. */

@@ -10,12 +10,12 @@
  *
  * {@link ManagedServer.intercept} sees each client command, and applies in order:
  *
- * 1. The quarantine of commands that have stalled a server (quarantine.ts).
+ * 1. The quarantine of commands that have stalled a server (command-quarantine.ts).
  * 2. The guards against commands that would break the group (command-guards.ts).
- * 3. The access gate, which is closed after a start, a promotion or an absence, until the member has queried a majority (access-gate.ts).
- *    If the member hangs, a master queries its replicas itself (replica-change-query.ts).
+ * 3. The access gate, which is closed after a start, a promotion or an absence, until the member has queried a majority (acl-sync-gate.ts).
+ *    If the member hangs, a master queries its replicas itself (replica-config-query.ts).
  * 4. For a change of users or settings, the wait for the member's turn. The command then runs in a batch, and its reply waits for the
- *    commit (change-batches.ts).
+ *    commit (config-change-batches.ts).
  *
  * Changes from other servers arrive with `MEMBER TELL`, or from the member's file at the start, and group-settings.ts applies them.
  */
@@ -33,21 +33,21 @@ import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import type { Request } from '../../base/resp/request.js';
 import { parseRanges } from '../../cluster/view/slot-ranges.js';
 import { SlotSet } from '../../cluster/view/slots.js';
-import type { Administration } from '../../engine/server/administration.js';
+import type { Administration } from '../../engine/server/administration-hooks.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import type { Server } from '../../engine/server/server.js';
-import { AccessGate } from './access-gate.js';
-import { addAccessSections } from './access-sections.js';
-import { ChangeBatches } from './change-batches.js';
-import { CHANGES_FILE, changesLineFields, parseChangesFile } from './changes-file.js';
-import { subjectOf, type Assignment, type LedgerPosition } from './changes.js';
+import { AclSyncGate } from './acl-sync-gate.js';
+import { addAccessSections } from './backup-info-sections.js';
+import { ConfigChangeBatches } from './config-change-batches.js';
+import { CHANGES_FILE, changesLineFields, parseChangesFile } from './config-changes-file.js';
+import { subjectOf, type Assignment, type LedgerPosition } from './config-changes.js';
 import { GroupSettings } from './group-settings.js';
 import { isGroupWide, isHiddenFrom, isInternalClient, refusalOf, groupWideShare } from './command-guards.js';
 import { LinkProbes } from './link-probes.js';
 import { MemberChannel } from './member-channel.js';
 import { sharedDirectoryOf } from './member-paths.js';
-import { ViewReporter } from './view-reporter.js';
+import { ServerStateReporter } from './server-state-reporter.js';
 import {
   busyNoticeShape,
   clockCorrectionShape,
@@ -60,10 +60,10 @@ import {
   type QuarantinedCall,
   type ServerStatus,
 } from './member-protocol.js';
-import { quarantineRefusal } from './quarantine.js';
-import { ReplicaChangeQuery } from './replica-change-query.js';
-import { ManagedDataset } from './managed-dataset.js';
-import { takeOver, takeoverShape } from './takeover.js';
+import { quarantineRefusal } from './command-quarantine.js';
+import { ReplicaConfigQuery } from './replica-config-query.js';
+import { ManagedDatasetIdentity } from './managed-dataset-identity.js';
+import { takeOver, takeoverShape } from './replica-takeover-command.js';
 import { MEMBER_TIMEOUT_MS, MAX_PAUSE_MS } from './timeouts.js';
 import { withVersion6Fields } from './version-6.js';
 
@@ -77,13 +77,13 @@ export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolea
 }
 
 export class ManagedServer implements Administration {
-  readonly view: ViewReporter;
+  readonly view: ServerStateReporter;
   isOpenToClients = false;
   private readonly probes: LinkProbes;
-  private readonly dataset: ManagedDataset;
-  private readonly gate: AccessGate;
-  private readonly batches: ChangeBatches;
-  private readonly replicaQuery: ReplicaChangeQuery;
+  private readonly dataset: ManagedDatasetIdentity;
+  private readonly gate: AclSyncGate;
+  private readonly batches: ConfigChangeBatches;
+  private readonly replicaQuery: ReplicaConfigQuery;
   /** Whether this server has had all acknowledged changes at some point, unlike one on a new disk. */
   private isInformed = false;
   /** Null before the start. */
@@ -104,16 +104,16 @@ export class ManagedServer implements Administration {
     private readonly cluster: () => Cluster | null,
   ) {
     const onChange = (): void => this.channel.notify('status');
-    this.gate = new AccessGate(server, onChange);
-    this.batches = new ChangeBatches(server, onChange);
-    this.replicaQuery = new ReplicaChangeQuery(server, replication, this.gate, (changes) =>
+    this.gate = new AclSyncGate(server, onChange);
+    this.batches = new ConfigChangeBatches(server, onChange);
+    this.replicaQuery = new ReplicaConfigQuery(server, replication, this.gate, (changes) =>
       this.values?.applyChanges(changes),
     );
     this.probes = new LinkProbes(server);
     this.gate.close('start');
     server.administration = this;
-    this.dataset = new ManagedDataset(server, replication);
-    this.view = new ViewReporter(server, replication, this.channel, this.dataset);
+    this.dataset = new ManagedDatasetIdentity(server, replication);
+    this.view = new ServerStateReporter(server, replication, this.channel, this.dataset);
     server.commands.registerUnlisted({
       name: MEMBER_COMMAND,
       summary: 'Exchanges users and settings with the member of this server.',

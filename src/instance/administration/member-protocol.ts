@@ -1,7 +1,7 @@
 /**
  * The command with which a member talks to its own server.
  *
- * - `MEMBER READ ""` replies with the view (view-reporter.ts). From then on the server pushes a {@link changeNotice} on this connection when its
+ * - `MEMBER READ ""` replies with the view (server-state-reporter.ts). From then on the server pushes a {@link changeNotice} on this connection when its
  *   view or its status differs from the last one that was read.
  * - `MEMBER PING ""` is the heartbeat while the server is idle, and replies {@link SERVER_IDLE} if it still is.
  * - `MEMBER TELL json` carries an {@link Instruction}, and the reply is a {@link ServerStatus}. An instruction may be repeated.
@@ -10,7 +10,7 @@
  * - `MEMBER BUSY json` carries a {@link BusyNotice}, and `MEMBER LIMITS json` the {@link CommandLimits}.
  * - `MEMBER REWRITES defer|allow` lets the servers of one machine take turns with automatic rewrites of the AOF.
  * - `MEMBER SNAPSHOTS defer|allow` does the same for the full resynchronizations that they serve.
- * - `MEMBER BRANCHED id` says that most members have stored the branch that a restore has asked for (managed-dataset.ts).
+ * - `MEMBER BRANCHED id` says that most members have stored the branch that a restore has asked for (managed-dataset-identity.ts).
  * - `MEMBER CHANGES ALL` comes from a master whose gate stays closed. The reply is the server's {@link Changes}, or an error on a new disk.
  */
 import * as v from 'valibot';
@@ -22,7 +22,7 @@ import {
   type Assignment,
   type Changes,
   type LedgerPosition,
-} from './changes.js';
+} from './config-changes.js';
 
 export const MEMBER_COMMAND = 'member';
 export const SERVER_IDLE = 1;
@@ -67,7 +67,7 @@ export interface ServerStatus {
   readonly digest: string;
   /** The position in the member's ledger up to which the server has applied changes. */
   readonly position?: LedgerPosition;
-  /** `AccessGate.closureId` */
+  /** `AclSyncGate.closureId` */
   readonly doubt: number;
   readonly isMaster: boolean;
   /** The number of the next batch, if commands wait for it. */
@@ -152,7 +152,7 @@ export const commandLimitsShape: Shape<CommandLimits> = v.object({
   quarantine: v.array(quarantinedCallShape),
 });
 
-/** The argument of `MEMBER CLOCK`, as for `DatasetClock.correct`. */
+/** The argument of `MEMBER CLOCK`, as for `ExpiryClock.correct`. */
 export const clockCorrectionShape = v.object({
   correctionMs: v.nullable(v.pipe(v.number(), v.safeInteger())),
   computedAtMs: v.number(),

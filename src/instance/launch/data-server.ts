@@ -21,13 +21,13 @@ import { prefetchAddress } from '../../base/platform/dns-cache.js';
 import { Replication } from '../../replication/replication.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { Scripting } from '../../engine/scripting/scripting.js';
-import { isAbsentCommand } from '../../engine/server/acl/absent-commands.js';
+import { isAbsentCommand } from '../../engine/server/acl/unsupported-commands.js';
 import { Server } from '../../engine/server/server.js';
 import { MigrationTarget } from '../migration/migration-target.js';
 import { Sessions } from '../sessions/sessions.js';
 import { removeTemporaryFilesAtStart } from './temporary-files.js';
 import { reportLoadFailure } from './member-files.js';
-import { READY, type ServiceDependencies, type Service } from './service.js';
+import { READY, type ServiceDependencies, type Service } from './server-lifecycle.js';
 import { checkFailedSyncs } from '../../replication/group/failed-fsync-check.js';
 import { checkLogLength, giveUpClaim } from '../../replication/group/truncated-aof-check.js';
 

@@ -7,7 +7,7 @@
 
 import { createHostProcess } from '../../base/platform/node/host-process.js';
 import { createNodePlatform } from '../../base/platform/node/index.js';
-import { whyNoServers } from '../../base/platform/node/runtime.js';
+import { whyNoServers } from '../../base/platform/node/runtime-support-check.js';
 import { createNodeTerminal } from '../../base/platform/node/terminal.js';
 import { composeDataServer } from './data-server.js';
 import { launch } from './launch.js';

@@ -4,7 +4,7 @@
  */
 import { dirname, join } from 'node:path';
 import type { ServerConfig } from '../../base/config/server-config.js';
-import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import { isNumericAddress } from '../../base/platform/ip-address.js';
 import type { AddressBook, Disk } from '../../base/platform/platform.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
 import { sharedDirectoryOf, STATE_FILE } from '../administration/member-paths.js';

@@ -8,7 +8,7 @@ import type { ServerConfig } from '../../base/config/server-config.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
-import type { Role } from './service.js';
+import type { Role } from './server-lifecycle.js';
 
 const FILE = '/proc/self/oom_score_adj';
 const MIN_SCORE = -1000;

@@ -5,7 +5,7 @@ import type { ServerConfig } from '../../base/config/server-config.js';
 import { expandTitleTemplate } from '../../base/config/title-template.js';
 import type { HostProcess } from '../../base/platform/host-process.js';
 import { textFromBytes } from '../../base/resp/ascii.js';
-import type { Service } from './service.js';
+import type { Service } from './server-lifecycle.js';
 
 type Host = Pick<HostProcess, 'programName' | 'setTitle'>;
 

@@ -13,7 +13,7 @@ import { createSentinel } from '../../sentinel/create-sentinel.js';
 import type { Sentinel } from '../../sentinel/sentinel.js';
 import { renameCommands } from './data-server.js';
 import { removeTemporaryFilesAtStart } from './temporary-files.js';
-import { READY, type ServiceDependencies, type Service } from './service.js';
+import { READY, type ServiceDependencies, type Service } from './server-lifecycle.js';
 
 const SUBSCRIBE_COMMANDS = ['subscribe', 'unsubscribe', 'psubscribe', 'punsubscribe'];
 

@@ -5,7 +5,7 @@
 import { withoutUserData } from '../../base/log/user-data-redaction.js';
 import { Listeners, type ListenerKind } from './listeners.js';
 import { addressBookOf, memberDirectoryOf } from './member-files.js';
-import type { Role, Service, ServiceDependencies } from './service.js';
+import type { Role, Service, ServiceDependencies } from './server-lifecycle.js';
 
 /** Callbacks for the steps of a server's start, implemented by the process that hosts it. */
 export interface StartListener<Composed extends Service> {

@@ -3,11 +3,11 @@
  * shows.
  */
 
-import { supervisorOf } from '../../base/config/supervisor.js';
+import { supervisorOf } from '../../base/config/process-supervisor.js';
 import type { ServerConfig } from '../../base/config/server-config.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Processes } from '../../base/platform/platform.js';
-import type { Service } from './service.js';
+import type { Service } from './server-lifecycle.js';
 import { SystemdNotifier } from './systemd-notifier.js';
 
 type Process = Pick<Processes, 'environment' | 'spawn'>;

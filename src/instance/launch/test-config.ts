@@ -11,14 +11,14 @@ import { ClusterStartError } from '../../cluster/nodes-file/open-nodes-file.js';
 import { createLogger } from '../../base/log/logger.js';
 import { pushAll } from '../../base/platform/arrays.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
-import { GroupFile, GroupFileError } from '../../replication/group/group-file.js';
+import { GroupStateFile, GroupFileError } from '../../replication/group/group-state-file.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { AclStartError } from '../../engine/server/acl/acl.js';
 import { findFiles, readFilesSync } from '../../engine/server/tls/files.js';
 import { configuredFiles, settingsFrom, TlsConfigurationError } from '../../engine/server/tls/settings.js';
 import type { StartRequest } from './command-line.js';
 import { findBindProblems, portProblems, type ConfigProblem } from './listener-checks.js';
-import type { Compose } from './service.js';
+import type { Compose } from './server-lifecycle.js';
 
 /** @param done called with the exit status */
 export function testConfig(
@@ -129,7 +129,7 @@ function* fileProblems(
     )?.[1] ?? null;
   try {
     if (values['min-replicas-to-acknowledge'] > 0)
-      new GroupFile(disk, textFromBytes(values['durable-group-file'])).read();
+      new GroupStateFile(disk, textFromBytes(values['durable-group-file'])).read();
   } catch (error) {
     if (!(error instanceof GroupFileError)) throw error;
     yield new ConfigFileError(bytesFromText(error.message), locations.get('durable-group-file') ?? null);

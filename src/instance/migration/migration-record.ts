@@ -81,7 +81,7 @@ export interface MigrationRecord {
   /** As JSON: the source's settings before the fence, and the users and settings that were copied. */
   readonly former?: string;
   readonly subjects?: string;
-  /** Not part of a migration: the marks of incomplete restores (restore-marks.ts). */
+  /** Not part of a migration: the marks of incomplete restores (incomplete-restore-markers.ts). */
   readonly restores?: string;
   /** As JSON: digests of the target's users at the cutover. */
   readonly users?: string;

@@ -8,13 +8,13 @@ import type { Persistence } from '../../engine/persistence/persistence.js';
 import { KEEPS_EXPIRED_FIELD, MIGRATION_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command, CommandSpec } from '../../engine/server/dispatch/command.js';
-import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
+import { GateRank, type Gate } from '../../engine/server/dispatch/command-gates.js';
 import { NO_DATABASE } from '../../engine/server/dispatch/propagation.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
-import { MIGRATION_RECORD_PREFIX, recordCommand } from '../../replication/stream-records.js';
+import { MIGRATION_RECORD_PREFIX, recordCommand } from '../../replication/replconf-records.js';
 import type { Replication } from '../../replication/replication.js';
-import { writesKeys } from '../../replication/role-gates.js';
+import { writesKeys } from '../../replication/role-command-gates.js';
 import { applyBatch } from './write-batch.js';
 import {
   cleared,
@@ -25,8 +25,8 @@ import {
   SLOT_MOVES,
   type MigrationRecord,
 } from './migration-record.js';
-import { RestoreGate } from './restore-gate.js';
-import { Sweep, SWEEP_ACTIONS } from './retained-keys.js';
+import { IncompleteRestoreGate } from './incomplete-restore-gate.js';
+import { Sweep, SWEEP_ACTIONS } from './previous-import-keys.js';
 
 const IMPORTING_ERROR =
   'MIGRATING This server is the target of a migration, and accepts writes after its cutover.';
@@ -38,7 +38,7 @@ const MAX_BATCH_BYTES = 2 ** 31 - 1;
 export class MigrationTarget implements Gate {
   readonly rank = GateRank.Migration;
   record: MigrationRecord = {};
-  private readonly restores: RestoreGate;
+  private readonly restores: IncompleteRestoreGate;
   private applier: Client | null = null;
   /**
    * The sweep over the keys that is in progress, with the arguments of its command. Any other change of the record or the data aborts it.
@@ -52,7 +52,7 @@ export class MigrationTarget implements Gate {
     replication: Replication,
     { snapshots }: Persistence,
   ) {
-    this.restores = new RestoreGate(server, (client, restores) =>
+    this.restores = new IncompleteRestoreGate(server, (client, restores) =>
       this.apply(client, Buffer.alloc(0), { restores }),
     );
     server.commands.registerUnlisted(this.commandSpec());

@@ -6,7 +6,7 @@
  * A position counts all bytes that were ever appended, so it stays valid when the oldest entries are dropped.
  */
 import { allocateBytes, copyBytes, NO_BYTES, withView } from '../../base/resp/buffer-operations.js';
-import { integerLength, writeInteger } from '../../base/resp/number-bytes.js';
+import { integerLength, writeInteger } from '../../base/resp/in-buffer-numbers.js';
 import type { OutputBuffer } from '../../base/resp/output-buffer.js';
 import { NO_TAG, TAG_BYTES, writeTag } from '../../base/resp/reply-tags.js';
 
@@ -189,7 +189,7 @@ export function endOfEntryIn(bytes: Buffer, from: number, end: number): number {
   return at > from && at + length < end && bytes[at] === COLON ? at + 1 + length : -1;
 }
 
-/** Whether the reply of an entry begins with `?`: it is repeatable, or has references (reply-references.ts). */
+/** Whether the reply of an entry begins with `?`: it is repeatable, or has references (reply-value-references.ts). */
 export function hasPlaceholderAt(bytes: Buffer, from: number, end: number): boolean {
   let at = from + 1;
   while (at < end && bytes[at] !== COLON) at++;

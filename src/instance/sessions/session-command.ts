@@ -22,7 +22,7 @@
  * - `SHARE version name [run-id]`: frames follow in both directions. The name is a random token. Another process replies `WRONGNODE`.
  * - `JOIN name index`: frames of subflow 1 or 2 of that link follow.
  * - `UNSHARE name`: the server closes that link and its clients, if it still has them.
- * - `WATCH address count [MASTER]`: this connection of the client at `address` gets the notices of stall-watch.ts, and its next `count`
+ * - `WATCH address count [MASTER]`: this connection of the client at `address` gets the notices of running-command-reporter.ts, and its next `count`
  *   commands are announced. With `MASTER` a replica of a durable group refuses its reads, because the proxy has missed a change of roles.
  *
  * Clusters.
@@ -32,7 +32,7 @@
  *
  * Messages.
  *
- * - `LISTEN [PAUSED]`: this connection gets the notices of base/resp/message-notices.ts. With `PAUSED` it gets no message before REPLAY.
+ * - `LISTEN [PAUSED]`: this connection gets the notices of base/resp/pubsub-control-lines.ts. With `PAUSED` it gets no message before REPLAY.
  * - `CHECKPOINT id mark number`: the connection with this id and this mark of its fence gets the notice `@&number`.
  * - `REPLAY place count`: sends the messages after that position for the current subscriptions, without the first `count`, and then
  *   `OK`; or replies `NOMESSAGES` with the reason.
@@ -43,7 +43,7 @@ import type { CommandFlag, CommandHandler, CommandSpec } from '../../engine/serv
 import { FRAME_VERSION } from '../../base/multiplexing/frames.js';
 import { SUBFLOW_COUNT } from '../../base/multiplexing/subflow.js';
 import { MIN_PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-version.js';
-import { linkStateOf } from './link-states.js';
+import { linkStateOf } from './proxy-link-states.js';
 import { notifyCheckpoint } from './messages/proxy-subscribers.js';
 import type { Sessions } from './sessions.js';
 import { formatToken, parseToken } from './session-token.js';

@@ -21,10 +21,10 @@ import {
   withEntries,
   type ReplyPosition,
 } from './session-records.js';
-import { collectReads, type ReplyReferences, type SourceRead } from './reply-references.js';
+import { collectReads, type ReplyValueReferences, type SourceRead } from './reply-value-references.js';
 import type { ReplyTagger } from './reply-tagger.js';
-import { beforeScript, markRefusal, wasRefused, type ScriptStart } from './script-refusals.js';
-import { isHarmless, isRepeatable, MAX_HARMLESS_REPLY_BYTES, mayRevealSecret } from './secret-replies.js';
+import { beforeScript, markRefusal, wasRefused, type ScriptStart } from './script-rejection-detection.js';
+import { isHarmless, isRepeatable, MAX_HARMLESS_REPLY_BYTES, mayRevealSecret } from './sensitive-replies.js';
 import type { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
 
@@ -41,7 +41,7 @@ const FULL_MARK_INTERVAL_MS = 10_000;
 
 export interface RecorderOwner {
   readonly table: SessionTable;
-  readonly references: ReplyReferences;
+  readonly references: ReplyValueReferences;
   readonly unit: SharedExecutionUnit;
   /** The proxy has ended the session. */
   onEnded(session: Session): void;
@@ -72,7 +72,7 @@ export class SessionRecorder implements ClientSession {
   private secrecy: 'none' | 'repeatable' | 'secret' = 'none';
   /** The reads of the current command, if it is an EXEC. */
   private queuedReads: string[][] | null = null;
-  /** The reads that could reproduce parts of the replies that are not in a mark yet (reply-references.ts). */
+  /** The reads that could reproduce parts of the replies that are not in a mark yet (reply-value-references.ts). */
   private sources: SourceRead[] = [];
   /** The values of four counters from before the current command. */
   private outputBefore = 0;

@@ -3,16 +3,16 @@
  *
  * - `session <id> <user> <writes> <first unconfirmed> <first> <last> <entries>`: the commands up to `last` have run, and those from `first`
  *   on had these replies (reply-log.ts). Such a record in the execution unit of a write is that write's *mark*.
- * - `session  <bytes>`: the marks of several sessions in a compact form (shared-mark.ts).
+ * - `session  <bytes>`: the marks of several sessions in a compact form (shared-session-mark.ts).
  * - `session ended <id> <id> ...`: no proxy will resume these sessions.
  *
  * A record is sent as a capability of REPLCONF, because Redis silently ignores capabilities that it does not know.
  */
 import type { CommandWriter } from '../../base/resp/command-writer.js';
 import type { Payload } from '../../base/resp/pubsub-payload.js';
-import { recordCommand, SESSION_RECORD_PREFIX } from '../../replication/stream-records.js';
+import { recordCommand, SESSION_RECORD_PREFIX } from '../../replication/replconf-records.js';
 import { allocateBytes, copyBytes, withView } from '../../base/resp/buffer-operations.js';
-import { integerLength, writeInteger } from '../../base/resp/number-bytes.js';
+import { integerLength, writeInteger } from '../../base/resp/in-buffer-numbers.js';
 import { NO_DATABASE, type Propagation } from '../../engine/server/dispatch/propagation.js';
 import { endOfEntryIn, endOfPrefixed, hasPlaceholderAt } from './reply-log.js';
 import type { Session } from './session.js';

@@ -1,5 +1,5 @@
 /** The token by which a proxy identifies a session: its id, and the end of the replication stream just before it was opened. */
-import type { Identity } from '../../replication/identity.js';
+import type { Identity } from '../../replication/ids-and-offsets.js';
 
 export interface SessionToken {
   readonly id: string;

@@ -18,7 +18,7 @@
  *    command can run, and returns the last executed number and the stored replies.
  * 5. The proxy resends the later commands in a new session, so two histories never give different commands the same number.
  */
-import { recordCommand } from '../../replication/stream-records.js';
+import { recordCommand } from '../../replication/replconf-records.js';
 import { NO_BYTES } from '../../base/resp/buffer-operations.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
 import { SESSIONS_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
@@ -41,13 +41,13 @@ import {
   withEntries,
   type SessionRecord,
 } from './session-records.js';
-import { ReplyReferences } from './reply-references.js';
+import { ReplyValueReferences } from './reply-value-references.js';
 import { ReplyTagger } from './reply-tagger.js';
 import { sessionCommand } from './session-command.js';
 import { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
-import { applySharedMark, isSharedMark, SharedMarkWriter } from './shared-mark.js';
-import { ReadOnlyRefusalSession } from './read-only-refusal-session.js';
+import { applySharedMark, isSharedMark, SharedMarkWriter } from './shared-session-mark.js';
+import { DemotedNodeSession } from './demoted-node-session.js';
 import { handleOf, hasDivergedBefore, ID_LENGTH, type SessionToken } from './session-token.js';
 
 export interface SessionOutcome {
@@ -60,7 +60,7 @@ export interface SessionOutcome {
 
 export class Sessions implements RecorderOwner {
   readonly table: SessionTable;
-  readonly references: ReplyReferences;
+  readonly references: ReplyValueReferences;
   readonly unit: SharedExecutionUnit;
   readonly messages: MessageBacklogController;
   /** The connections that have named the supported version of sessions. */
@@ -81,7 +81,7 @@ export class Sessions implements RecorderOwner {
     { snapshots }: Persistence,
   ) {
     this.table = new SessionTable(server.config.values);
-    this.references = new ReplyReferences(server);
+    this.references = new ReplyValueReferences(server);
     this.unit = new SharedExecutionUnit(
       server.propagation,
       new SharedMarkWriter(server.knobs.sessionSharedMarkBytes),
@@ -167,7 +167,7 @@ export class Sessions implements RecorderOwner {
 
   private refuseFurtherCommands(client: Client): void {
     this.detach(client);
-    client.session = new ReadOnlyRefusalSession(client);
+    client.session = new DemotedNodeSession(client);
   }
 
   /** The id gets an unused handle. Handles of sessions that have just ended are avoided too, because the replicas still have them. */

@@ -8,7 +8,7 @@ import type { Propagation, UnitOwner } from '../../engine/server/dispatch/propag
 import type { SessionRecorder } from './session-recorder.js';
 import type { ReplyPosition } from './session-records.js';
 import type { Session } from './session.js';
-import type { SharedMarkWriter } from './shared-mark.js';
+import type { SharedMarkWriter } from './shared-session-mark.js';
 
 export class SharedExecutionUnit implements UnitOwner {
   /** The session whose commands are being executed. */

@@ -6,33 +6,33 @@
  * because backups and stock replicas read that stream, witnesses do not, and each shard has its own. So members have a second protocol,
  * whose invariant is that every later master has each acknowledged change.
  *
- * Each member stores a *ledger* with the latest change of each user and directive (ledger.ts). Members merge each other's ledgers, and the
- * higher version wins (ledger-exchange.ts). A change goes through these steps:
+ * Each member stores a *ledger* with the latest change of each user and directive (config-ledger.ts). Members merge each other's ledgers, and the
+ * higher version wins (config-ledger-sync.ts). A change goes through these steps:
  *
- * 1. The server postpones the command, and its member requests a *turn* from the leader's member (change-queue.ts) and fetches the ledgers
+ * 1. The server postpones the command, and its member requests a *turn* from the leader's member (config-change-queue.ts) and fetches the ledgers
  *    of a majority. So only one server makes changes at a time, and it starts from the latest rules.
  * 2. The server runs the command, and the member records the resulting values in its ledger (server-access-sync.ts).
  * 3. The client gets its reply when all members of each shard have stored and applied the change, or a majority that includes a proven
- *    master (change-commit.ts).
+ *    master (config-change-commit.ts).
  *
  * After a start, a promotion or an absence, a server holds the commands that depend on users and settings until its member has fetched the
- * ledgers of a majority, which overlaps the majority of step 3 (quorums.ts). instance/administration/managed-server.ts has the server's
+ * ledgers of a majority, which overlaps the majority of step 3 (config-change-quorums.ts). instance/administration/managed-server.ts has the server's
  * side.
  */
-import type { Assignment, Subject } from '../../instance/administration/changes.js';
+import type { Assignment, Subject } from '../../instance/administration/config-changes.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { LocalView } from '../decisions/local-view.js';
+import { LocalGroupView } from '../decisions/local-group-view.js';
 import type { ShardView } from '../decisions/shard-view.js';
-import { ConditionTimer } from '../model/condition-timer.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
 import type { MemberName } from '../model/member-list.js';
-import type { AccessReport } from '../model/report.js';
-import { shardName, type ShardId } from '../model/layout.js';
+import type { AccessReport } from '../model/status-report.js';
+import { shardName, type ShardId } from '../model/shard-layout.js';
 import { TOMBSTONE_MS } from '../timeouts.js';
-import { ChangeQueue, coordinatingMember } from './change-queue.js';
-import { ChangeCommit, type LeadershipCheck } from './change-commit.js';
-import { ConfigFiles } from './config-files.js';
-import { LedgerExchange } from './ledger-exchange.js';
+import { ConfigChangeQueue, coordinatingMember } from './config-change-queue.js';
+import { ConfigChangeCommit, type LeadershipCheck } from './config-change-commit.js';
+import { ConfigFilePrecedence } from './config-file-precedence.js';
+import { ConfigLedgerSync } from './config-ledger-sync.js';
 import { ServerAccessSync, type ChangeCoordinator, type ServerAccessContext } from './server-access-sync.js';
 import type { ServerLink } from './server-link.js';
 
@@ -43,24 +43,24 @@ export interface AccessCoordinatorContext extends ServerAccessContext {
 }
 
 export class AccessCoordinator implements ChangeCoordinator {
-  readonly queue: ChangeQueue;
-  readonly ledgerExchange: LedgerExchange;
+  readonly queue: ConfigChangeQueue;
+  readonly ledgerExchange: ConfigLedgerSync;
 
   /** The member's servers, by shard number. */
   private readonly servers = new Map<number | undefined, ServerAccessSync>();
   /** The local servers that have a batch of changes waiting or unconfirmed. The first of them gets the member's turn. */
   private readonly waiting = new Set<ServerAccessSync>();
   private groupView: GroupView | null = null;
-  private readonly conditionTimer: ConditionTimer<'forget'>;
-  private readonly commits = new Map<ChangeCommit, (problem: string | null) => void>();
-  private readonly files: ConfigFiles;
+  private readonly conditionTimer: StatusConditionTimer<'forget'>;
+  private readonly commits = new Map<ConfigChangeCommit, (problem: string | null) => void>();
+  private readonly files: ConfigFilePrecedence;
 
   constructor(private readonly context: AccessCoordinatorContext) {
     const { platform, self, ledger, log } = context;
-    this.conditionTimer = new ConditionTimer(context.schedule);
-    this.queue = new ChangeQueue(platform.clock, () => context.onChange());
-    this.ledgerExchange = new LedgerExchange(ledger);
-    this.files = new ConfigFiles(platform.hash, self, ledger, log);
+    this.conditionTimer = new StatusConditionTimer(context.schedule);
+    this.queue = new ConfigChangeQueue(platform.clock, () => context.onChange());
+    this.ledgerExchange = new ConfigLedgerSync(ledger);
+    this.files = new ConfigFilePrecedence(platform.hash, self, ledger, log);
   }
 
   /** Whether a change or a closed access gate is waiting for requests that may have to be retried. */
@@ -103,7 +103,7 @@ export class AccessCoordinator implements ChangeCoordinator {
   reconcile(groupView: GroupView | null): void {
     this.groupView = groupView;
     const servers = [...this.servers.values()].flatMap((access) => {
-      const view = groupView && LocalView.of(groupView, access.shard);
+      const view = groupView && LocalGroupView.of(groupView, access.shard);
       return view === undefined ? [] : { access, view };
     });
     this.queue.update(this.context.self, this.wantsTurn);
@@ -190,7 +190,7 @@ export class AccessCoordinator implements ChangeCoordinator {
       if (link !== null) link.checkLeadership(onResponse);
       else context.checkLeadership(member, shard, onResponse);
     };
-    this.commits.set(new ChangeCommit(context.platform.clock.monotonicMs(), checkLeadership), done);
+    this.commits.set(new ConfigChangeCommit(context.platform.clock.monotonicMs(), checkLeadership), done);
     context.onChange();
   }
 

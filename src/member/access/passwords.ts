@@ -8,15 +8,15 @@
 import type { Platform } from '../../base/platform/platform.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { ConditionTimer } from '../model/condition-timer.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import type { Report } from '../model/status-report.js';
 import { hasReached, type Deadlines } from '../model/reconcile-scheduler.js';
 import type { AccessSettings } from '../model/settings.js';
-import type { PasswordRecord } from '../model/shared-ledger.js';
-import { passwordHash, passwordLogin, passwordToken, type PasswordLogin } from '../model/users.js';
+import type { PasswordRecord } from '../model/config-ledger-messages.js';
+import { passwordHash, passwordLogin, passwordToken, type PasswordLogin } from '../model/internal-users.js';
 import { PASSWORD_GRACE_MS, PROPAGATION_MS, ROTATION_MS } from '../timeouts.js';
-import type { Ledger } from './ledger.js';
+import type { ConfigLedger } from './config-ledger.js';
 
 /** A hash that matches no password. It replaces an empty list of hashes, which would let everybody in. */
 const UNMATCHABLE_HASH = '0'.repeat(64);
@@ -32,7 +32,7 @@ interface LocalDigests {
 export class Passwords {
   /** Whether the group has accepted a password that only some members have for longer than a rotation takes. */
   areDisputed = false;
-  private readonly conditionTimer: ConditionTimer<'disputed'>;
+  private readonly conditionTimer: StatusConditionTimer<'disputed'>;
   private readonly others = new Map<
     MemberName,
     { readonly hashes: readonly string[]; readonly verifiers: readonly string[]; silentSinceMs?: number }
@@ -48,11 +48,11 @@ export class Passwords {
   constructor(
     private readonly platform: Pick<Platform, 'hash' | 'clock'>,
     private readonly settings: Pick<AccessSettings, 'passwords'>,
-    private readonly ledger: Ledger | null,
+    private readonly ledger: ConfigLedger | null,
     private readonly deadlines: Deadlines = platform.clock,
   ) {
     this.previousLocalHashes = this.localHashes;
-    this.conditionTimer = new ConditionTimer(deadlines);
+    this.conditionTimer = new StatusConditionTimer(deadlines);
   }
 
   get localHashes(): readonly string[] {

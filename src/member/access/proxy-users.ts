@@ -2,23 +2,23 @@
  * A proxy may log in as one of the group's ACL users, in place of the group's password. It then learns only the topology from the
  * members, and the servers apply that user's rules to its own commands. So it holds no secret that outlasts the user.
  */
-import { subjectOf, type Assignment } from '../../instance/administration/changes.js';
+import { subjectOf, type Assignment } from '../../instance/administration/config-changes.js';
 import { INTERNAL_USER_PREFIX } from '../../instance/administration/member-protocol.js';
 import type { Hashing } from '../../base/platform/platform.js';
 import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
 import type { Keyring } from '../model/keyring.js';
-import type { Report } from '../model/report.js';
-import type { UserLogin } from '../model/users.js';
+import type { Report } from '../model/status-report.js';
+import type { UserLogin } from '../model/internal-users.js';
 import type { PeerResponse } from '../peers/protocol.js';
-import { loginRules } from './file-users.js';
-import type { Ledger } from './ledger.js';
+import { loginRules } from './config-file-users.js';
+import type { ConfigLedger } from './config-ledger.js';
 
 const NO_SECRET = '0'.repeat(64);
 
 /** @param fileUsers the users of `--config`, which the ledger overrides */
 export function isGroupUser(
   hash: Hashing,
-  { changes }: Pick<Ledger, 'changes'>,
+  { changes }: Pick<ConfigLedger, 'changes'>,
   fileUsers: readonly Assignment[],
   { username, password }: UserLogin,
 ): boolean {

@@ -1,20 +1,20 @@
 /**
- * Sends the ledger to one local server, opens its access gate (instance/administration/access-gate.ts), and commits its changes to the
+ * Sends the ledger to one local server, opens its access gate (instance/administration/acl-sync-gate.ts), and commits its changes to the
  * group.
  */
 import type { Platform } from '../../base/platform/platform.js';
-import type { Assignment, Subject } from '../../instance/administration/changes.js';
+import type { Assignment, Subject } from '../../instance/administration/config-changes.js';
 import type { Instruction, ServerStatus } from '../../instance/administration/member-protocol.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import type { ServerProcess } from '../components/server-process.js';
-import type { LocalView } from '../decisions/local-view.js';
-import { ConditionTimer } from '../model/condition-timer.js';
-import type { ShardId } from '../model/layout.js';
-import type { AccessReport, ServerReport } from '../model/report.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
+import type { ShardId } from '../model/shard-layout.js';
+import type { AccessReport, ServerReport } from '../model/status-report.js';
 import type { ReconcileScheduler } from '../model/reconcile-scheduler.js';
 import type { Peers } from '../peers/peers.js';
 import { CHANGE_TIMEOUT_MS, PROPAGATION_MS } from '../timeouts.js';
-import type { Ledger } from './ledger.js';
+import type { ConfigLedger } from './config-ledger.js';
 import {
   hasAllChanges,
   hasSilentReplica,
@@ -22,7 +22,7 @@ import {
   respondersIn,
   mastersWithOpenGate,
   localQuorum,
-} from './quorums.js';
+} from './config-change-quorums.js';
 import { ServerLink } from './server-link.js';
 
 type BatchState =
@@ -33,7 +33,7 @@ type BatchState =
 
 export interface ServerAccessContext {
   readonly platform: Platform;
-  readonly ledger: Ledger;
+  readonly ledger: ConfigLedger;
   readonly peers: Peers;
   readonly schedule: ReconcileScheduler;
   readonly flagLines: readonly Assignment[];
@@ -53,7 +53,7 @@ export interface ChangeCoordinator {
 export class ServerAccessSync {
   link: ServerLink | null = null;
 
-  private readonly conditionTimer: ConditionTimer<'alone'>;
+  private readonly conditionTimer: StatusConditionTimer<'alone'>;
   private confirms: number | undefined;
   private runId = '';
   private hasRecordedEdits = false;
@@ -71,7 +71,7 @@ export class ServerAccessSync {
     private readonly context: ServerAccessContext,
     private readonly coordinator: ChangeCoordinator,
   ) {
-    this.conditionTimer = new ConditionTimer(context.schedule);
+    this.conditionTimer = new StatusConditionTimer(context.schedule);
   }
 
   get hasWork(): boolean {
@@ -109,14 +109,14 @@ export class ServerAccessSync {
   }
 
   /** @param local null before the member has a group */
-  reconcile(local: LocalView | null): void {
+  reconcile(local: LocalGroupView | null): void {
     const status = this.link?.status ?? null;
     this.confirms = local === null ? status?.doubt : this.queryForGate(local, status);
     if (status !== null) this.advance(local, status);
   }
 
   /** Sends the server the results of {@link reconcile}, with the changes that other servers have made in the meantime. */
-  sendInstruction(local: LocalView | null): void {
+  sendInstruction(local: LocalGroupView | null): void {
     const { ledger } = this.context;
     const status = this.link?.status ?? null;
     const { link, batchState, confirms, keptReplicas } = this;
@@ -149,7 +149,7 @@ export class ServerAccessSync {
   }
 
   /** Queries the peers while the server's access gate is closed. Returns the id of the closure once the gate may open. */
-  private queryForGate(local: LocalView, status: ServerStatus | null): number | undefined {
+  private queryForGate(local: LocalGroupView, status: ServerStatus | null): number | undefined {
     const { ledger, peers } = this.context;
     const closureId = status?.doubt ?? 0;
     // A server that has opened its gate by itself still needs a query, because its `--config` has not been compared with the ledger.
@@ -180,7 +180,7 @@ export class ServerAccessSync {
     return closureId;
   }
 
-  private advance(local: LocalView | null, status: ServerStatus): void {
+  private advance(local: LocalGroupView | null, status: ServerStatus): void {
     const { wantedBatch, batch, isOpen } = status;
     const { batchState, context } = this;
     const nowMs = context.platform.clock.monotonicMs();
@@ -206,7 +206,10 @@ export class ServerAccessSync {
     }
   }
 
-  private turnBlocker(local: LocalView | null, round: number): { reason: string; isFinal: boolean } | null {
+  private turnBlocker(
+    local: LocalGroupView | null,
+    round: number,
+  ): { reason: string; isFinal: boolean } | null {
     if (local === null) return { reason: 'the group is not formed yet', isFinal: true };
     const quorum = localQuorum(local);
     const responders = respondersIn(local.groupView, round);
@@ -229,12 +232,12 @@ export class ServerAccessSync {
   }
 }
 
-function isCutOffIn(local: LocalView): boolean {
+function isCutOffIn(local: LocalGroupView): boolean {
   const quorum = localQuorum(local);
   const count = quorum.filter((name) => local.groupView.reportOf(name) !== undefined).length;
   return count < majorityOf(quorum.length) && otherOpenMasters(local).length === 0;
 }
 
-function otherOpenMasters({ groupView, localServer }: LocalView): ServerReport[] {
+function otherOpenMasters({ groupView, localServer }: LocalGroupView): ServerReport[] {
   return mastersWithOpenGate(groupView).filter((master) => master !== localServer);
 }

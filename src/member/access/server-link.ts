@@ -2,7 +2,7 @@
  * Exchanges users and settings with the member's local server (instance/administration/member-protocol.ts). Only one instruction is in flight at a
  * time.
  */
-import type { Assignment } from '../../instance/administration/changes.js';
+import type { Assignment } from '../../instance/administration/config-changes.js';
 import {
   MEMBER_COMMAND,
   statusShape,

@@ -4,15 +4,15 @@
  */
 import { join } from 'node:path';
 import { Addresses, ADDRESSES_FILE } from '../../instance/launch/member-files.js';
-import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import { isNumericAddress } from '../../base/platform/ip-address.js';
 import type { Platform } from '../../base/platform/platform.js';
-import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/backup-storage.js';
 import type { Contacts } from '../model/peer-contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import type { Report } from '../model/status-report.js';
 import type { MemberSettings } from '../model/settings.js';
 import { RETRY_MS } from '../timeouts.js';
-import { localHostOf } from './listening.js';
+import { localHostOf } from './bind-addresses.js';
 
 export class KnownAddresses {
   private readonly addresses: Addresses;

@@ -1,5 +1,5 @@
 /** `--members-file`: the list of a cluster, which may change while its members run. */
-import { watchFiles, type ChangeLog } from '../../client/watched-files.js';
+import { watchFiles, type ChangeLog } from '../../client/credential-file-watcher.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { ServeError } from '../model/errors.js';
@@ -27,7 +27,7 @@ export function readMembersFile(
 
 /**
  * Returns a function that gives the current member list. A member that is removed from the file keeps its previous list, because the other
- * members decide when it may leave (decisions/departure.ts).
+ * members decide when it may leave (decisions/member-removal.ts).
  * @throws ServeError
  */
 export function watchMembersFile(

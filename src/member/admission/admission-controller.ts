@@ -1,5 +1,5 @@
 /**
- * Applies decisions/admission.ts: probes the addresses at which the original of a copied data directory would run, and records a new name
+ * Applies decisions/startup-admission.ts: probes the addresses at which the original of a copied data directory would run, and records a new name
  * or a separation in the data directory.
  */
 import { formatAddress } from '../../client/address.js';
@@ -13,21 +13,21 @@ import {
   type AdmissionFacts,
   type AdmissionBlocker,
   type SeparatedGroup,
-} from '../decisions/admission.js';
+} from '../decisions/startup-admission.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberDirectory } from '../directory/member-directory.js';
-import { ConditionTimer } from '../model/condition-timer.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
 import { addressOf, describeList, isMemberName, nameAt, type MemberName } from '../model/member-list.js';
-import type { MemberCondition } from '../model/conditions.js';
+import type { MemberCondition } from '../model/status-conditions.js';
 import type { Deadlines } from '../model/reconcile-scheduler.js';
 import type { Machine, MemberSettings } from '../model/settings.js';
 import type { PeersOwner } from '../peers/peer-stream.js';
 import { Peers } from '../peers/peers.js';
 import { separatedLabel } from '../../replication/dataset/identity.js';
-import { datasetIdOf } from '../model/dataset.js';
+import { datasetIdOf } from '../model/dataset-identity.js';
 import { firstKeyring } from '../model/keyring.js';
 import { REPORT_EXPIRY_MS } from '../timeouts.js';
-import { forgetOriginal, renamedGroup, renamingIn } from './separation.js';
+import { forgetOriginal, renamedGroup, renamingIn } from './cloned-directory-separation.js';
 
 export interface AdmissionContext {
   readonly machine: Machine;
@@ -43,7 +43,7 @@ export class AdmissionController {
   conditions: readonly MemberCondition[] = [];
   /** Probes the member's own name and its former addresses, to detect a clone or an original that is still running. */
   readonly selfProbes: Peers;
-  private readonly conditionTimer: ConditionTimer<'clone'>;
+  private readonly conditionTimer: StatusConditionTimer<'clone'>;
   private formerAddresses: readonly MemberName[];
   /** The member list according to the configuration files, for a data directory whose release did not save that list. */
   private readonly namesInConfigFiles: readonly MemberName[];
@@ -62,7 +62,7 @@ export class AdmissionController {
       { clock, timers, network: machine.network },
       { onChange: () => owner.onChange(), request, localRunId: owner.localRunId },
     );
-    this.conditionTimer = new ConditionTimer(context.schedule);
+    this.conditionTimer = new StatusConditionTimer(context.schedule);
     const { port } = addressOf(memberDirectory.state.name, 'clients');
     const lost = memberDirectory.state.machineAddresses?.filter(
       (each) => settings.machineAddresses?.includes(each) === false,

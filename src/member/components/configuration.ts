@@ -5,10 +5,10 @@ import {
   isLoopbackHost,
   isNumericAddress,
   isWildcard,
-} from '../../base/platform/numeric-address.js';
+} from '../../base/platform/ip-address.js';
 import { quoteArg, bytesFromText } from '../../base/resp/ascii.js';
-import { DATASET_DIRECTIVE } from '../../instance/administration/managed-dataset.js';
-import { bindHostsOf } from '../addresses/listening.js';
+import { DATASET_DIRECTIVE } from '../../instance/administration/managed-dataset-identity.js';
+import { bindHostsOf } from '../addresses/bind-addresses.js';
 import {
   addressOf,
   dataMembers,
@@ -22,7 +22,7 @@ import {
 } from '../model/member-list.js';
 import { bufferLines, NO_EVICTION } from '../model/memory-budget.js';
 import type { MemberSettings } from '../model/settings.js';
-import type { InternalUsers } from '../model/users.js';
+import type { InternalUsers } from '../model/internal-users.js';
 import {
   DEFAULT_BUSY_TIMEOUT_MS,
   ELECTION_MS,

@@ -4,10 +4,10 @@ import { groupWideShare } from '../../instance/administration/command-guards.js'
 import type { ProxyError } from '../../proxy/errors.js';
 import { Proxy } from '../../proxy/proxy.js';
 import { textFromBytes, toLowerAscii } from '../../base/resp/ascii.js';
-import { listeningOnAll } from '../addresses/listening.js';
-import { DetourNetwork } from '../detours/detours.js';
+import { listeningOnAll } from '../addresses/bind-addresses.js';
+import { TunnelFallbackNetwork } from '../detours/tunnel-fallback-network.js';
 import { ServeError } from '../model/errors.js';
-import { hostsIn, shardedLayoutOf, shardName } from '../model/layout.js';
+import { hostsIn, shardedLayoutOf, shardName } from '../model/shard-layout.js';
 import {
   addressOf,
   isSharded,
@@ -18,16 +18,16 @@ import {
   type MemberName,
 } from '../model/member-list.js';
 import { UNLIMITED_PROCESS } from '../model/process-limits.js';
-import type { Group } from '../model/report.js';
-import type { Routing } from '../model/routing.js';
+import type { Group } from '../model/status-report.js';
+import type { Routing } from '../model/proxy-routing.js';
 import type { AccessSettings, MemberSettings, ProxyMachine } from '../model/settings.js';
-import type { ProxyLogins, InternalUsers } from '../model/users.js';
+import type { ProxyLogins, InternalUsers } from '../model/internal-users.js';
 import { COMMAND_TIMEOUT_MS } from '../timeouts.js';
 import { MASTER_NAME } from './configuration.js';
 
 class GroupProxy extends Proxy {
   constructor(
-    private readonly detours: DetourNetwork,
+    private readonly detours: TunnelFallbackNetwork,
     ...args: ConstructorParameters<typeof Proxy>
   ) {
     super(...args);
@@ -97,7 +97,7 @@ export function createGroupProxy(
     members()
       .filter((name) => !list.witnesses.includes(name))
       .map((name) => addressOf(name, 'server'));
-  const detours = new DetourNetwork({
+  const detours = new TunnelFallbackNetwork({
     platform: machine.platform,
     network: listeningOnAll(machine.network, { bindHost, otherBindHosts }),
     users,

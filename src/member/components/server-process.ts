@@ -7,19 +7,19 @@ import { MEMBER_COMMAND, SERVER_IDLE } from '../../instance/administration/membe
 import type { Credentials } from '../../client/credentials.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { DISK_ERROR_STATUS } from '../../engine/server/administration.js';
+import { DISK_ERROR_STATUS } from '../../engine/server/administration-hooks.js';
 import type { Logger } from '../../base/log/logger.js';
-import { progressIn } from '../model/progress.js';
+import { progressIn } from '../model/load-and-sync-progress.js';
 import type { Timer } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import { localHostOf } from '../addresses/listening.js';
+import { localHostOf } from '../addresses/bind-addresses.js';
 import type { MemberDirectory } from '../directory/member-directory.js';
 import type { ServerFiles } from '../directory/server-files.js';
 import { ServeError } from '../model/errors.js';
 import { serverAddress } from '../model/member-list.js';
 import type { Deadlines } from '../model/reconcile-scheduler.js';
 import type { Machine, MemberSettings, RunningProcess } from '../model/settings.js';
-import type { InternalUsers } from '../model/users.js';
+import type { InternalUsers } from '../model/internal-users.js';
 import {
   COMMAND_TIMEOUT_MS,
   CRASH_BACKOFF_MS,
@@ -32,7 +32,7 @@ import {
 } from '../timeouts.js';
 import { ServerChannel } from './server-channel.js';
 import type { StallMonitor } from './stall-monitor.js';
-import { readServer, viewCommands, viewFields, type LocalServerState } from './server-view.js';
+import { readServer, viewCommands, viewFields, type LocalServerState } from './server-state-query.js';
 
 /** A server is killed after this many consecutive timeouts, unless it is running a slow command. See also stall-monitor.ts. */
 const MAX_TIMEOUTS = 15;

@@ -14,14 +14,14 @@ import {
   STALL_FILE,
   type StalledCommand,
   type WorkHeartbeat,
-} from '../../failover/stalled-command.js';
+} from '../../failover/stalled-command-file.js';
 import type { Logger } from '../../base/log/logger.js';
-import type { OverloadReport } from '../model/overload.js';
-import { describeStall, type StallReport } from '../model/stall.js';
+import type { OverloadReport } from '../model/overload-report.js';
+import { describeStall, type StallReport } from '../model/stalled-command-report.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import type { LocalView } from '../decisions/local-view.js';
-import type { ServerReport, ServerView } from '../model/report.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
+import type { ServerReport, ServerView } from '../model/status-report.js';
 import type { Deadlines } from '../model/reconcile-scheduler.js';
 import type { MemberSettings, RunningProcess } from '../model/settings.js';
 import {
@@ -32,7 +32,7 @@ import {
   REPLACED_STALL_MS,
   STALL_RETENTION_MS,
 } from '../timeouts.js';
-import { QuarantineList } from './quarantine-list.js';
+import { QuarantinedCommands } from './quarantined-commands.js';
 
 /**
  * A replica gets this many times the busy timeout to replay a write, because a write that the master finished just in time may take longer
@@ -44,7 +44,7 @@ export class StallMonitor {
   private stall: StallReport | undefined;
   private readonly path: string;
   private readonly heartbeatPath: string;
-  private readonly quarantine: QuarantineList;
+  private readonly quarantine: QuarantinedCommands;
   /** The last heartbeat of the server's watchdog; null unless the server is in the middle of slow work. */
   private workHeartbeat: WorkHeartbeat | null = null;
   private heartbeatAtMs = -Infinity;
@@ -70,7 +70,7 @@ export class StallMonitor {
   ) {
     this.path = join(settings.directory, STALL_FILE);
     this.heartbeatPath = join(settings.directory, HEARTBEAT_FILE);
-    this.quarantine = new QuarantineList(deadlines, settings);
+    this.quarantine = new QuarantinedCommands(deadlines, settings);
   }
 
   /** The server runs a slow command or replays slow writes, and is not frozen. */
@@ -168,7 +168,7 @@ export class StallMonitor {
   }
 
   /** @param local undefined before the member has a group */
-  reconcile(serverView: ServerView | null, local: LocalView | undefined): void {
+  reconcile(serverView: ServerView | null, local: LocalGroupView | undefined): void {
     const { stall } = this;
     const nowMs = this.platform.clock.monotonicMs();
     if (stall?.outcome !== 'running' && nowMs - this.noticedAtMs > STALL_RETENTION_MS) this.stall = undefined;

@@ -1,18 +1,18 @@
 /** Keeps one cluster node connected to the other nodes, and in the shard that the layout assigns to it. */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
-import { firstSlots } from '../decisions/layout.js';
-import { outageConditions } from '../decisions/outage.js';
-import type { LocalView } from '../decisions/local-view.js';
+import { firstSlots } from '../decisions/cluster-shard-layout.js';
+import { outageConditions } from '../decisions/outage-explanations.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
 import { hasJoinedShard, masterToFollow } from '../decisions/shard-roles.js';
-import { ConditionTimer } from '../model/condition-timer.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
 import { serverAddress, serverName, SHARD_BUS_OFFSET } from '../model/member-list.js';
-import { waiting, type MemberCondition } from '../model/conditions.js';
-import { hasGroupData, hasSlots, type Layout, type ServerReport } from '../model/report.js';
+import { waiting, type MemberCondition } from '../model/status-conditions.js';
+import { hasGroupData, hasSlots, type Layout, type ServerReport } from '../model/status-report.js';
 import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
-import type { LocalServerState } from '../components/server-view.js';
+import type { LocalServerState } from '../components/server-state-query.js';
 import type { ShardView } from '../decisions/shard-view.js';
-import { serverId } from '../model/layout.js';
+import { serverId } from '../model/shard-layout.js';
 import { PEER_TIMEOUT_MS, RETRY_MS } from '../timeouts.js';
 import type { ReconcileResult, Controller, ControllerContext, ControllerReport } from './controller.js';
 import { ensureCredentials } from './server-credentials.js';
@@ -26,14 +26,14 @@ export interface NodePlacement {
   markPlaced(): void;
   mayStartFullSync(shard: ShardView): boolean;
   /** Makes the node the master if the layout calls for that. */
-  reconcile(local: LocalView, server: ServerProcess): MemberCondition[];
+  reconcile(local: LocalGroupView, server: ServerProcess): MemberCondition[];
 }
 
 export class ClusterController implements Controller {
   readonly witness = null;
   readonly server: ServerProcess;
   readonly recovery: SlotRecovery;
-  private readonly conditionTimer: ConditionTimer<'out' | 'stale nodes'>;
+  private readonly conditionTimer: StatusConditionTimer<'out' | 'stale nodes'>;
   private readonly sentAtMs = new Map<string, number>();
   private readonly unauthenticatedNodes: UnauthenticatedNodes;
   private hasData = false;
@@ -46,7 +46,7 @@ export class ClusterController implements Controller {
     this.server = new ServerProcess(context);
     this.recovery = new SlotRecovery(this.server, context.schedule);
     this.unauthenticatedNodes = new UnauthenticatedNodes(context.schedule);
-    this.conditionTimer = new ConditionTimer(context.schedule);
+    this.conditionTimer = new StatusConditionTimer(context.schedule);
   }
 
   get hasAllComponents(): boolean {
@@ -63,7 +63,7 @@ export class ClusterController implements Controller {
     this.server.heartbeat();
   }
 
-  reconcile(local: LocalView): ReconcileResult {
+  reconcile(local: LocalGroupView): ReconcileResult {
     const { server, context, conditionTimer } = this;
     const { groupView, localServer, shard } = local;
     const { layout } = groupView.group;
@@ -119,7 +119,7 @@ export class ClusterController implements Controller {
     return { isServing: works, isAcknowledged, hasCredentials, conditions };
   }
 
-  acceptLoss(local: LocalView, lostSlots: string, callback: (refusal: string | null) => void): void {
+  acceptLoss(local: LocalGroupView, lostSlots: string, callback: (refusal: string | null) => void): void {
     this.recovery.promote(local, lostSlots, callback);
   }
 
@@ -150,7 +150,7 @@ export class ClusterController implements Controller {
    * Sends CLUSTER FORGET for unreachable nodes without slots, once all listed members are up. Such a node belonged to a lost disk, to a
    * member that has left, or to no member.
    */
-  private forgetStaleNodes({ groupView }: LocalView, view: LocalServerState): void {
+  private forgetStaleNodes({ groupView }: LocalGroupView, view: LocalServerState): void {
     const { nodes } = view;
     const areAllServersUp = (): boolean =>
       groupView.expectedServers?.every((server) => server.view !== null) === true;
@@ -177,7 +177,7 @@ export class ClusterController implements Controller {
     for (const { id } of staleNodes) this.server.sendCommand(['CLUSTER', 'FORGET', id]);
   }
 
-  private joinShard(local: LocalView, layout: Layout, view: LocalServerState): void {
+  private joinShard(local: LocalGroupView, layout: Layout, view: LocalServerState): void {
     const { nodes } = view;
     const { server, placement } = this;
     const { groupView, localServer, shard } = local;

@@ -3,20 +3,20 @@
  * different controllers. supervision/servers.ts has the overview.
  */
 import type { Proxy } from '../../proxy/proxy.js';
-import type { FileUsers } from '../access/file-users.js';
-import type { Ledger } from '../access/ledger.js';
-import type { LocalView } from '../decisions/local-view.js';
+import type { ConfigFileUsers } from '../access/config-file-users.js';
+import type { ConfigLedger } from '../access/config-ledger.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
 import type { MemberName } from '../model/member-list.js';
-import type { MemberCondition } from '../model/conditions.js';
-import type { Report, ServerReport } from '../model/report.js';
+import type { MemberCondition } from '../model/status-conditions.js';
+import type { Report, ServerReport } from '../model/status-report.js';
 import type { ConfigurationInputs } from '../components/configuration.js';
 import type { ComponentContext, ServerProcess } from '../components/server-process.js';
 import type { SlotRecovery } from './slot-recovery.js';
 import type { Witness } from './witness.js';
 
 export interface ControllerContext extends ComponentContext {
-  readonly ledger: Ledger;
-  readonly fileUsers: FileUsers;
+  readonly ledger: ConfigLedger;
+  readonly fileUsers: ConfigFileUsers;
   /** Null for a witness. */
   proxy(): Proxy | null;
   configurationInputs(): ConfigurationInputs;
@@ -46,14 +46,14 @@ export interface Controller {
   /** Called every `HEARTBEAT_MS`. */
   heartbeat(): void;
   /** Notifies the proxy and Sentinel clients of the current master. Absent in a cluster, where clients query the nodes. */
-  followLeader?(local: LocalView): void;
+  followLeader?(local: LocalGroupView): void;
   /** Starts the components that are not running, and corrects their settings. */
-  reconcile(local: LocalView): ReconcileResult;
+  reconcile(local: LocalGroupView): ReconcileResult;
   /**
    * Makes this member's data the group's data. The callback gets the reason for a refusal, or null.
    * @param lostSlots the slots whose loss the operator has accepted
    */
-  acceptLoss(local: LocalView, lostSlots: string, callback: (refusal: string | null) => void): void;
+  acceptLoss(local: LocalGroupView, lostSlots: string, callback: (refusal: string | null) => void): void;
   /** A master switches over first. */
   stop(callback: () => void): void;
   /** Closes the remaining components, after the proxy has stopped. */

@@ -5,24 +5,28 @@
  * the proxy of the master.
  */
 import { MEMBER_COMMAND } from '../../instance/administration/member-protocol.js';
-import { allMembers } from '../../failover/durable/group-record.js';
-import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../model/only-copy.js';
-import { configuredValue } from '../access/config-files.js';
-import { isRaisingAcknowledgements, nextSize, nonDurableConditions } from '../decisions/group-size.js';
-import { outageConditions } from '../decisions/outage.js';
+import { allMembers } from '../../failover/durable/membership-record.js';
+import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../model/unreplicated-master.js';
+import { configuredValue } from '../access/config-file-precedence.js';
+import {
+  isRaisingAcknowledgements,
+  nextSize,
+  nonDurableConditions,
+} from '../decisions/durable-mode-switch.js';
+import { outageConditions } from '../decisions/outage-explanations.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { diskOutageOf } from '../decisions/repair.js';
+import { diskOutageOf } from '../decisions/corruption-repair.js';
 import { decideServerStart } from '../decisions/server-start.js';
 import { savedMaster } from '../directory/saved-configuration.js';
-import { ConditionTimer } from '../model/condition-timer.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
 import { addressOf, dataMembers, isMemberName, shortName } from '../model/member-list.js';
-import type { MemberCondition } from '../model/conditions.js';
-import type { Report, ServerReport, ServerView } from '../model/report.js';
+import type { MemberCondition } from '../model/status-conditions.js';
+import type { Report, ServerReport, ServerView } from '../model/status-report.js';
 import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
-import { externalReplicasOf } from '../components/server-view.js';
-import type { LocalView } from '../decisions/local-view.js';
-import { Announcer } from '../sentinel-port/announcer.js';
+import { externalReplicasOf } from '../components/server-state-query.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
+import { MasterAnnouncer } from '../sentinel-port/master-announcer.js';
 import { SentinelPort } from '../sentinel-port/sentinel-port.js';
 import type { Vote } from '../sentinel-port/sentinel-model.js';
 import { RETRY_MS } from '../timeouts.js';
@@ -36,10 +40,10 @@ export class GroupController implements Controller {
   readonly recovery = null;
   private readonly formerDataServer: ServerProcess | null;
   private readonly onlyJob: Report['onlyJob'];
-  private readonly conditionTimer: ConditionTimer<'silent' | 'busy' | 'astray'>;
+  private readonly conditionTimer: StatusConditionTimer<'silent' | 'busy' | 'astray'>;
   private readonly savedPortLines: readonly (readonly string[])[];
   /** The announcer and the port are created at the first reconciliation, because a new member learns master and epoch from its peers. */
-  private announcer: Announcer | null = null;
+  private announcer: MasterAnnouncer | null = null;
   private port: SentinelPort | null = null;
   private hasData = false;
   /** A master without durable mode sends no heartbeat, so only its member's responses show that it is alive. */
@@ -62,7 +66,7 @@ export class GroupController implements Controller {
     const hasFormerVote = isWitness ? context.memberDirectory.hasGroupRecord : this.witness !== null;
     this.onlyJob = hasFormerVote ? undefined : isWitness ? 'witness' : 'copy';
     this.formerDataServer = isWitness ? new ServerProcess(context) : null;
-    this.conditionTimer = new ConditionTimer(context.schedule);
+    this.conditionTimer = new StatusConditionTimer(context.schedule);
   }
 
   get hasAllComponents(): boolean {
@@ -96,11 +100,11 @@ export class GroupController implements Controller {
     (this.server ?? this.formerDataServer)?.heartbeat();
   }
 
-  followLeader({ groupView, localServer }: LocalView): void {
+  followLeader({ groupView, localServer }: LocalGroupView): void {
     if (this.hasStopped) return;
     const { context } = this;
     const former = this.announcer?.current;
-    const announcer = (this.announcer ??= new Announcer(context, groupView, this.savedPortLines));
+    const announcer = (this.announcer ??= new MasterAnnouncer(context, groupView, this.savedPortLines));
     announcer.follow(groupView);
     if (announcer.current !== former)
       this.context.proxy()?.setMaster(addressOf(announcer.current.master, 'server'));
@@ -116,7 +120,7 @@ export class GroupController implements Controller {
       groupView.reportOf(localServer.view.master) === undefined;
   }
 
-  reconcile(local: LocalView): ReconcileResult {
+  reconcile(local: LocalGroupView): ReconcileResult {
     const { groupView, localServer, shard } = local;
     const leader = shard.master;
     const conditions = [
@@ -150,7 +154,7 @@ export class GroupController implements Controller {
   }
 
   acceptLoss(
-    { groupView, others }: LocalView,
+    { groupView, others }: LocalGroupView,
     _lostSlots: string,
     callback: (refusal: string | null) => void,
   ): void {
@@ -191,9 +195,9 @@ export class GroupController implements Controller {
 
   /**
    * Tells the server which masters the Sentinel ports announce, so that a former master can disconnect the clients that a port has sent to
-   * it (replication/misdirected-clients.ts).
+   * it (replication/demoted-master-clients.ts).
    */
-  private notifyAnnouncedMasters({ localMember, others }: GroupView, { current }: Announcer): void {
+  private notifyAnnouncedMasters({ localMember, others }: GroupView, { current }: MasterAnnouncer): void {
     const masters = [current.master, ...others.map(({ sentinel }) => sentinel?.master)];
     this.wasAnnounced ||= masters.includes(localMember.name);
     if (this.wasAnnounced) this.server?.ensure('announced', [MEMBER_COMMAND, 'ANNOUNCED', masters.join()]);
@@ -254,7 +258,7 @@ export class GroupController implements Controller {
     ensureCredentials(server, 'server', context);
   }
 
-  private reconcileServer(local: LocalView): MemberCondition[] {
+  private reconcileServer(local: LocalGroupView): MemberCondition[] {
     const { server, conditionTimer } = this;
     const { settings } = this.context;
     const { groupView, localServer, shard } = local;
@@ -292,7 +296,7 @@ export class GroupController implements Controller {
     groupView,
     localServer: { name, view },
     shard: { master: leader },
-  }: LocalView): void {
+  }: LocalGroupView): void {
     const isNamed =
       leader !== null && leader.name !== name && leader.name === groupView.localMember.sentinel?.master;
     const followsWrongMaster = isNamed && view?.term === 0 && view.master !== leader.name;
@@ -307,7 +311,7 @@ export class GroupController implements Controller {
     this.server?.sendCommand(['REPLICAOF', host, String(port)]);
   }
 
-  private saveProgress({ groupView, localServer }: LocalView): void {
+  private saveProgress({ groupView, localServer }: LocalGroupView): void {
     const { memberDirectory, log } = this.context;
     const { group } = groupView;
     const size = nextSize(groupView, this.server?.view?.record ?? null);

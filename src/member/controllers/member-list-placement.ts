@@ -1,22 +1,22 @@
 /** The placement of a `--cluster` member's node. It fails back for an even spread, and says when slots have to move. */
 import type { ServerProcess } from '../components/server-process.js';
-import { leavingShards, shardOf } from '../decisions/layout.js';
-import type { LocalView } from '../decisions/local-view.js';
+import { leavingShards, shardOf } from '../decisions/cluster-shard-layout.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
 import { shouldFailBack } from '../decisions/shard-roles.js';
-import { ConditionTimer } from '../model/condition-timer.js';
-import type { Layout, Shard } from '../model/layout.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
+import type { Layout, Shard } from '../model/shard-layout.js';
 import type { MemberName } from '../model/member-list.js';
-import { waiting, type MemberCondition } from '../model/conditions.js';
-import { hasSlots } from '../model/report.js';
+import { waiting, type MemberCondition } from '../model/status-conditions.js';
+import { hasSlots } from '../model/status-report.js';
 import { FAILBACK_DELAY_MS } from '../timeouts.js';
 import type { NodePlacement } from './cluster-controller.js';
 import type { ControllerContext } from './controller.js';
 
 export class MemberListPlacement implements NodePlacement {
-  private readonly conditionTimer: ConditionTimer<'uneven'>;
+  private readonly conditionTimer: StatusConditionTimer<'uneven'>;
 
   constructor(private readonly context: ControllerContext) {
-    this.conditionTimer = new ConditionTimer(context.schedule);
+    this.conditionTimer = new StatusConditionTimer(context.schedule);
   }
 
   get wasPlaced(): boolean {
@@ -31,7 +31,7 @@ export class MemberListPlacement implements NodePlacement {
     return true;
   }
 
-  reconcile(local: LocalView, server: ServerProcess): MemberCondition[] {
+  reconcile(local: LocalGroupView, server: ServerProcess): MemberCondition[] {
     const { groupView } = local;
     const {
       localMember,
@@ -64,7 +64,7 @@ export class MemberListPlacement implements NodePlacement {
   }
 
   private rebalancingConditions(
-    { groupView, localServer }: LocalView,
+    { groupView, localServer }: LocalGroupView,
     layout: Layout | null,
     shard: Shard | undefined,
   ): MemberCondition[] {

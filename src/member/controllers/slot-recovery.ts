@@ -3,8 +3,8 @@ import type { SlotSet } from '../../cluster/view/slots.js';
 import { MEMBER_COMMAND } from '../../instance/administration/member-protocol.js';
 import { formatRanges, formatSlots, parseSlots } from '../../cluster/view/slot-ranges.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { rangesTextOf } from '../components/server-view.js';
-import type { LocalView } from '../decisions/local-view.js';
+import { rangesTextOf } from '../components/server-state-query.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
 import {
   areAllSlotsServed,
   describeLostSlots,
@@ -14,28 +14,28 @@ import {
   unclaimedSlots,
   undecidedShards,
 } from '../decisions/slot-recovery-plan.js';
-import { ConditionTimer } from '../model/condition-timer.js';
-import type { MemberCondition } from '../model/conditions.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
+import type { MemberCondition } from '../model/status-conditions.js';
 import type { Deadlines } from '../model/reconcile-scheduler.js';
 import { REPORT_EXPIRY_MS } from '../timeouts.js';
 
 type Done = (refusal: string | null) => void;
 
 export class SlotRecovery {
-  private readonly conditionTimer: ConditionTimer<'unclaimed'>;
+  private readonly conditionTimer: StatusConditionTimer<'unclaimed'>;
 
   constructor(
     private readonly server: ServerProcess,
     deadlines: Deadlines,
   ) {
-    this.conditionTimer = new ConditionTimer(deadlines);
+    this.conditionTimer = new StatusConditionTimer(deadlines);
   }
 
   /**
    * Reports slots that no shard has, but only after a delay: the reports of the two ends of a slot move are from different times, and a new
    * group claims its slots after its start.
    */
-  reconcile({ groupView, shard, localServer }: LocalView): MemberCondition[] {
+  reconcile({ groupView, shard, localServer }: LocalGroupView): MemberCondition[] {
     const isSuspect =
       shard.members.length > 0 && !areAllSlotsServed(groupView) && undecidedShards(groupView).length === 0;
     const unclaimed = isSuspect ? unclaimedSlots(groupView) : null;
@@ -70,7 +70,7 @@ export class SlotRecovery {
    * Makes this server the master of its shard, with the data that it has.
    * @param accepted the slots whose loss was shown to the operator
    */
-  promote({ groupView, shard, localServer }: LocalView, accepted: string, done: Done): void {
+  promote({ groupView, shard, localServer }: LocalGroupView, accepted: string, done: Done): void {
     if (!localServer.hasData) return done('it has no data');
     const plan = planRecovery(groupView, shard, localServer);
     if (typeof plan === 'string') return done(plan);
@@ -83,13 +83,16 @@ export class SlotRecovery {
   }
 
   /** Makes this master the owner of slots that no shard has. */
-  adopt(local: LocalView, slots: SlotSet, done: Done): void {
+  adopt(local: LocalGroupView, slots: SlotSet, done: Done): void {
     const refusalReason = this.refusalOfAdoption(local, slots);
     if (refusalReason === null) this.server.sendCommand([MEMBER_COMMAND, 'ADOPT', formatRanges(slots)], done);
     else done(refusalReason);
   }
 
-  private refusalOfAdoption({ groupView, shard, localServer }: LocalView, slots: SlotSet): string | null {
+  private refusalOfAdoption(
+    { groupView, shard, localServer }: LocalGroupView,
+    slots: SlotSet,
+  ): string | null {
     const nodes = this.server.view?.nodes ?? [];
     const [undecided] = undecidedShards(groupView);
     if (undecided !== undefined) return `${describeShard(undecided)} has no master, and may have these slots`;

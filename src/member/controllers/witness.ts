@@ -11,14 +11,14 @@ import {
   hasMember,
   membershipsOf,
   type GroupRecord,
-} from '../../failover/durable/group-record.js';
+} from '../../failover/durable/membership-record.js';
 import type { PersistentState } from '../../failover/durable/persistent-state.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import { parseVoteRequest, type VoteRequest } from '../../failover/durable/voter.js';
 import { newWitness, witnessAfter, witnessStatus } from '../../failover/durable/witness.js';
 import { versionRefusal } from '../../failover/protocol-version.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
-import { GroupFile, GroupFileError } from '../../replication/group/group-file.js';
+import { GroupStateFile, GroupFileError } from '../../replication/group/group-state-file.js';
 import { isMemberName, votingMembers, votingWitness, type MemberName } from '../model/member-list.js';
 import type { ControllerContext } from './controller.js';
 import type { VoteRequester } from '../peers/peer-port.js';
@@ -26,7 +26,7 @@ import type { VoteRequester } from '../peers/peer-port.js';
 export class Witness {
   /** The member whose machine is silent, although its connection looks open. */
   silentMember: MemberName | null = null;
-  private readonly file: GroupFile;
+  private readonly file: GroupStateFile;
   private readonly pace = new DiskLatency();
   /** The state on disk. */
   private state: PersistentState;
@@ -52,7 +52,7 @@ export class Witness {
     private readonly context: ControllerContext,
     private readonly isLeaving = false,
   ) {
-    this.file = new GroupFile(context.machine.platform.disk, pathOf(context));
+    this.file = new GroupStateFile(context.machine.platform.disk, pathOf(context));
     this.state = this.read() ?? newWitness(this.newId());
   }
 

@@ -3,7 +3,7 @@
  *
  * One follower suffices, and each costs memory. Two at a time do no harm, so the members need no consensus.
  */
-import type { BackupReport, Report } from '../model/report.js';
+import type { BackupReport, Report } from '../model/status-report.js';
 import { MAX_RETRY_DELAY_MS, PROPAGATION_MS } from '../timeouts.js';
 
 type Reporter = Pick<Report, 'name' | 'phase' | 'group' | 'backup'>;

@@ -2,10 +2,10 @@
 import { invariant } from '../../failover/durable/invariant.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import type { Contact, Contacts } from '../model/peer-contact.js';
-import { hostsOf, isSameShard, shardedLayoutOf, type NamedShard, type Shard } from '../model/layout.js';
+import { hostsOf, isSameShard, shardedLayoutOf, type NamedShard, type Shard } from '../model/shard-layout.js';
 import { describeList, type MemberList, type MemberName } from '../model/member-list.js';
-import { serverIn, type Group, type Report, type ServerReport } from '../model/report.js';
-import { announcementsIn, newestOf } from './announcement.js';
+import { serverIn, type Group, type Report, type ServerReport } from '../model/status-report.js';
+import { announcementsIn, newestOf } from './master-announcement.js';
 import { ShardView } from './shard-view.js';
 
 /** `healthy`: every shard is writable, and all listed members agree on the list and are ready. `unavailable`: a shard is not writable. */

@@ -5,8 +5,8 @@
  */
 import { majorityOf } from '../../failover/vote-count.js';
 import type { MemberName } from '../model/member-list.js';
-import type { MemberCondition } from '../model/conditions.js';
-import type { LinkReport, ServerReport } from '../model/report.js';
+import type { MemberCondition } from '../model/status-conditions.js';
+import type { LinkReport, ServerReport } from '../model/status-report.js';
 import { HARMFUL_DELAYS_MS, LINK_LATE_MS } from '../timeouts.js';
 
 /** A link is considered faulty from this many stalled probes on. Fewer may come from a single incident. */

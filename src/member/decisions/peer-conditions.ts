@@ -1,8 +1,8 @@
 /** The conditions that a member reports about its peers: missing members, and differences in member lists and passwords. Pure. */
 import { describeList } from '../model/member-list.js';
-import { missing, type MemberCondition } from '../model/conditions.js';
-import { blockerCondition } from '../model/report.js';
-import { differentListsCondition } from './formation.js';
+import { missing, type MemberCondition } from '../model/status-conditions.js';
+import { blockerCondition } from '../model/status-report.js';
+import { differentListsCondition } from './group-formation.js';
 import type { GroupView } from './group-view.js';
 
 export function peerConditions({ localMember, contacts, others }: GroupView): MemberCondition[] {

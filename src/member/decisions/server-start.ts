@@ -5,8 +5,8 @@
  * not too many empty servers take the place of the members that they replace.
  */
 import { dataMembers, type MemberName } from '../model/member-list.js';
-import { waiting, type MemberCondition } from '../model/conditions.js';
-import { hasData } from '../model/report.js';
+import { waiting, type MemberCondition } from '../model/status-conditions.js';
+import { hasData } from '../model/status-report.js';
 import { ELECTION_MS, PROPAGATION_MS } from '../timeouts.js';
 import type { GroupView } from './group-view.js';
 

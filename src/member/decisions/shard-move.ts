@@ -16,10 +16,10 @@
  * In `waiting` and `copying`, a member that is lost and has no vote is replaced directly, because there is nothing to keep.
  */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
-import { isPlaced, type NamedShard } from '../model/layout.js';
+import { isPlaced, type NamedShard } from '../model/shard-layout.js';
 import type { MemberName } from '../model/member-list.js';
-import { hasSlots } from '../model/report.js';
-import { shortageForMove } from './capacity.js';
+import { hasSlots } from '../model/status-report.js';
+import { shortageForMove } from './memory-capacity.js';
 import type { GroupView } from './group-view.js';
 import type { ShardView } from './shard-view.js';
 

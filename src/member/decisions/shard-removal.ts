@@ -4,8 +4,8 @@
  */
 import { compareDatasets } from '../../replication/dataset/dataset-comparison.js';
 import type { DatasetIdentity } from '../../replication/dataset/identity.js';
-import { isSameShard } from '../model/layout.js';
-import type { ServerReport, ServerView } from '../model/report.js';
+import { isSameShard } from '../model/shard-layout.js';
+import type { ServerReport, ServerView } from '../model/status-report.js';
 import { SET_ASIDE_RETENTION_MS } from '../timeouts.js';
 import type { GroupView } from './group-view.js';
 

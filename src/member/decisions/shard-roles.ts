@@ -1,11 +1,11 @@
 /** Decides which node the members of a shard replicate from, and when the shard fails back to its preferred master. Pure. */
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { MemberName } from '../model/member-list.js';
-import { hasSlots, type ServerReport } from '../model/report.js';
-import { isFaulty } from './fitness.js';
+import { hasSlots, type ServerReport } from '../model/status-report.js';
+import { isFaulty } from './master-fitness.js';
 import type { GroupView } from './group-view.js';
-import { zonesIn } from './layout.js';
-import type { LocalView } from './local-view.js';
+import { zonesIn } from './cluster-shard-layout.js';
+import type { LocalGroupView } from './local-group-view.js';
 import { areAllSlotsServed } from './slot-recovery-plan.js';
 import type { ShardView } from './shard-view.js';
 
@@ -18,7 +18,7 @@ import type { ShardView } from './shard-view.js';
  * @param nodes the local node's CLUSTER NODES
  */
 export function masterToFollow(
-  { groupView, localServer, shard }: LocalView,
+  { groupView, localServer, shard }: LocalGroupView,
   nodes: readonly NodeView[],
 ): ServerReport | null {
   const servers = shard.serversOf(shard.members);
@@ -61,7 +61,7 @@ export function hasJoinedShard(shard: ShardView, nodes: readonly NodeView[]): bo
 /**
  * With `--cluster`: whether this member is the preferred master of its shard, all servers are ready, and the masters are spread unevenly.
  */
-export function shouldFailBack(local: LocalView): boolean {
+export function shouldFailBack(local: LocalGroupView): boolean {
   const { groupView, localServer, shard } = local;
   if (shard.members[0] !== localServer.name || localServer.view?.isLeading !== false || isFaulty(local))
     return false;
@@ -69,9 +69,12 @@ export function shouldFailBack(local: LocalView): boolean {
 }
 
 /** Whether a switchover from this server to the successor would cause no failback. */
-export function isSpreadEvenlyWith({ groupView, localServer }: LocalView, successor: MemberName): boolean {
+export function isSpreadEvenlyWith(
+  { groupView, localServer }: LocalGroupView,
+  successor: MemberName,
+): boolean {
   if (groupView.group.layout === null) return true;
-  // With `--shards` no shard fails back to a member that has given up the master role because of a weakness (master-spread.ts).
+  // With `--shards` no shard fails back to a member that has given up the master role because of a weakness (master-balancing.ts).
   if (localServer.shard !== undefined) return hasSlots(localServer);
   const masters = ownersIn(groupView).map((name) => (name === localServer.name ? successor : name));
   return hasSlots(localServer) && !isUneven(groupView, masters);

@@ -4,9 +4,9 @@
  */
 import { compareHistories, type HistoryPosition } from '../../failover/durable/history-position.js';
 import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
-import type { NamedShard } from '../model/layout.js';
+import type { NamedShard } from '../model/shard-layout.js';
 import type { MemberName } from '../model/member-list.js';
-import type { ServerReport, ServerView } from '../model/report.js';
+import type { ServerReport, ServerView } from '../model/status-report.js';
 
 export interface Leader {
   readonly name: MemberName;

@@ -5,9 +5,9 @@
  * remaining one simultaneously. So with `--stop-wait` the members take turns by themselves.
  */
 import { majorityOf } from '../../failover/vote-count.js';
-import { hostsOf } from '../model/layout.js';
+import { hostsOf } from '../model/shard-layout.js';
 import type { MemberName } from '../model/member-list.js';
-import { serverIn, type Report } from '../model/report.js';
+import { serverIn, type Report } from '../model/status-report.js';
 import { HEARTBEAT_MS, REMOVED_STOP_DELAY_MS, ROLLOUT_GAP_MS, UNREADY_STOP_DELAY_MS } from '../timeouts.js';
 import { GroupView } from './group-view.js';
 import type { ShardView } from './shard-view.js';

@@ -5,9 +5,9 @@
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { SlotSet } from '../../cluster/view/slots.js';
 import { formatSlots, parseSlots } from '../../cluster/view/slot-ranges.js';
-import { hostsOf, shardName } from '../model/layout.js';
+import { hostsOf, shardName } from '../model/shard-layout.js';
 import { shortName } from '../model/member-list.js';
-import type { ServerReport } from '../model/report.js';
+import type { ServerReport } from '../model/status-report.js';
 import type { GroupView } from './group-view.js';
 import { mostCurrentServer, type ShardView } from './shard-view.js';
 

@@ -1,5 +1,5 @@
 /** The members whose reports a member subscribes to. Pure. */
-import { hostsIn, shardedLayoutOf } from '../model/layout.js';
+import { hostsIn, shardedLayoutOf } from '../model/shard-layout.js';
 import type { MemberName } from '../model/member-list.js';
 import type { GroupView } from './group-view.js';
 

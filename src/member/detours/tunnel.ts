@@ -7,7 +7,7 @@
 import { formatAddress, parseAddress, type HostAndPort } from '../../client/address.js';
 import type { Connection, ConnectionHandler, Network } from '../../base/platform/platform.js';
 import { INTERNAL_USER_PREFIX } from '../../instance/administration/member-protocol.js';
-import type { UserLogin } from '../model/users.js';
+import type { UserLogin } from '../model/internal-users.js';
 
 const KEYWORD = 'TUNNEL';
 const MAX_HEADER_BYTES = 2048;

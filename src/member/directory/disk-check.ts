@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/backup-storage.js';
 import { CRASH_WINDOW_MS, DISK_CHECK_MS, MAX_RETRY_DELAY_MS, RECONCILE_RETRY_MS } from '../timeouts.js';
 
 /** The test file is larger than the files that the member's components must write in order to start. */

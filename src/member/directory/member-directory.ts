@@ -19,16 +19,27 @@ import type { Logger } from '../../base/log/logger.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { SHARD_DIRECTORY } from '../../instance/administration/member-paths.js';
-import type { DatasetDirective } from '../../instance/administration/managed-dataset.js';
+import type { DatasetDirective } from '../../instance/administration/managed-dataset-identity.js';
 import { foundingLabel } from '../../replication/dataset/identity.js';
-import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
-import { datasetIdOf, groupIdentityShape, isWithheld, type GroupIdentity } from '../model/dataset.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/backup-storage.js';
+import {
+  datasetIdOf,
+  groupIdentityShape,
+  isWithheld,
+  type GroupIdentity,
+} from '../model/dataset-identity.js';
 import { firstKeyring, keyringShape, type Keyring } from '../model/keyring.js';
 import { ServeError } from '../model/errors.js';
-import { layoutVoteShape, shardIdFields, shardName, type LayoutVote, type ShardId } from '../model/layout.js';
+import {
+  layoutVoteShape,
+  shardIdFields,
+  shardName,
+  type LayoutVote,
+  type ShardId,
+} from '../model/shard-layout.js';
 import { isSharded, memberName, type MemberName } from '../model/member-list.js';
 import { isEntireDiskFailing } from './disk-check.js';
-import { groupShape, type Group } from '../model/report.js';
+import { groupShape, type Group } from '../model/status-report.js';
 import type { MemberSettings } from '../model/settings.js';
 import { savedMaster } from './saved-configuration.js';
 import { RETRY_MS } from '../timeouts.js';

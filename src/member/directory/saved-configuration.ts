@@ -4,7 +4,7 @@ import { pairsIn } from '../../instance/administration/command-guards.js';
 import { formatAddress, parseAddress } from '../../client/address.js';
 import { quoteArg, textFromBytes } from '../../base/resp/ascii.js';
 import { isMemberName, nameAt, type MemberName } from '../model/member-list.js';
-import type { Announcement, KnownReplica } from '../model/report.js';
+import type { Announcement, KnownReplica } from '../model/status-report.js';
 
 /** The name begins with `known-`, because a separation drops all such lines. So a copied group leaves the original's replicas alone. */
 export const EXTERNAL_REPLICA = 'known-external-replica';

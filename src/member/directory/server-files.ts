@@ -1,14 +1,14 @@
 /** The files of one server, in its member's data directory or in its shard's directory. */
 import { basename, dirname, join } from 'node:path';
 import { maxOf } from '../../base/platform/arrays.js';
-import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
+import { textOfReplacedFile } from '../../base/platform/in-place-file-replacement.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
 import { splitArgs } from '../../base/resp/ascii.js';
 import { parseState } from '../../failover/durable/persistent-state.js';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
-import { GroupFile } from '../../replication/group/group-file.js';
-import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
+import { GroupStateFile } from '../../replication/group/group-state-file.js';
+import { PRIVATE_FILE_MODE } from '../../base/platform/backup-storage.js';
 import type { MemberSettings, ComponentKind } from '../model/settings.js';
 import { dataFilesIn } from './data-files.js';
 
@@ -63,11 +63,11 @@ export class ServerFiles {
   }
 
   rewriteVotes(change: (text: string) => string): void {
-    for (const path of this.voterPaths) new GroupFile(this.disk, path).editSync(change);
+    for (const path of this.voterPaths) new GroupStateFile(this.disk, path).editSync(change);
   }
 
   markVotesAsCopied(): void {
-    for (const path of this.voterPaths) new GroupFile(this.disk, path).markAsCopiedSync();
+    for (const path of this.voterPaths) new GroupStateFile(this.disk, path).markAsCopiedSync();
   }
 
   get groupFilePath(): string {

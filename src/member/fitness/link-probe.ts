@@ -7,7 +7,7 @@ import { MEMBER_COMMAND } from '../../instance/administration/member-protocol.js
 import type { ClientConnection } from '../../client/connection.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Platform, Timer } from '../../base/platform/platform.js';
-import type { LinkReport } from '../model/report.js';
+import type { LinkReport } from '../model/status-report.js';
 import {
   LINK_LATE_MS,
   LINK_PADDING_INTERVAL_MS,
@@ -15,8 +15,8 @@ import {
   LINK_RECONNECT_MS,
   LINK_STALL_MS,
 } from '../timeouts.js';
-import { CapacityProbe } from './capacity-probe.js';
-import { LinkHistory } from './link-history.js';
+import { LinkCapacityProbe } from './link-capacity-probe.js';
+import { LinkProbeHistory } from './link-probe-history.js';
 import { ThroughputBaseline } from './throughput-baseline.js';
 
 export interface LinkProbeOwner {
@@ -31,7 +31,7 @@ export interface LinkProbeOwner {
 }
 
 export class LinkProbe {
-  readonly history = new LinkHistory();
+  readonly history = new LinkProbeHistory();
   state: LinkReport['state'] = 'up';
   /** No application uses the server. */
   isServerIdle = true;
@@ -41,7 +41,7 @@ export class LinkProbe {
    */
   private connections: ClientConnection[] = [];
   private readonly baseline = new ThroughputBaseline();
-  private readonly capacity: CapacityProbe;
+  private readonly capacity: LinkCapacityProbe;
   private hasHeavyTraffic = false;
   private timer: Timer | null = null;
   /** When the pending probe was first sent; null between probes. */
@@ -59,7 +59,7 @@ export class LinkProbe {
     private readonly platform: Pick<Platform, 'clock' | 'timers'>,
     private readonly owner: LinkProbeOwner,
   ) {
-    this.capacity = new CapacityProbe(platform.clock, () => owner.connect());
+    this.capacity = new LinkCapacityProbe(platform.clock, () => owner.connect());
   }
 
   /** Whether the server responds to short probes while a padded one is late. */

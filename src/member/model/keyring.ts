@@ -26,7 +26,7 @@ export interface Keyring {
   // The next two fields are not part of the keyring's stamp, because protocol version 6 drops them.
   /** How often the group had retired a password when the secret was chosen. Absent until all members have version 7. */
   readonly retirements?: number;
-  /** Whoever had a retired password may have read the hashes of the others, so a token made from a hash is refused (users.ts). */
+  /** Whoever had a retired password may have read the hashes of the others, so a token made from a hash is refused (internal-users.ts). */
   readonly needsPasswordProof?: boolean;
 }
 

@@ -1,7 +1,7 @@
 /** Finds the members and their list from reports that may disagree. Pure. */
-import { hostsOf } from './layout.js';
+import { hostsOf } from './shard-layout.js';
 import { describeList, type MemberList, type MemberName } from './member-list.js';
-import type { Report } from './report.js';
+import type { Report } from './status-report.js';
 
 /**
  * The members that a tool should query after this one. They include its last agreed list, because a wrong `--members` lacks some of those,

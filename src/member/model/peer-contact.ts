@@ -1,8 +1,8 @@
 /** The latest known state of another member: its report, or why there is none. */
 import type { Keyring } from './keyring.js';
 import type { MemberName } from './member-list.js';
-import type { Report } from './report.js';
-import type { Routing } from './routing.js';
+import type { Report } from './status-report.js';
+import type { Routing } from './proxy-routing.js';
 
 export type Contact = ContactState & {
   /** The round of requests in which this state was fetched (`Peers.beginRound`). */
@@ -20,7 +20,7 @@ export type ContactState =
       readonly routing?: Routing;
       /**
        * The generation of the peer's volume, and the highest generation of the local volume that the peer has seen
-       * (admission/volume-generations.ts).
+       * (admission/volume-rollback-detector.ts).
        */
       readonly generation?: number;
       readonly rememberedGeneration?: number;

@@ -4,7 +4,7 @@ import type { LogFormat, Logger, LogLevel } from '../../base/log/logger.js';
 import type { Network, Platform } from '../../base/platform/platform.js';
 import type { TlsServerSettings } from '../../base/platform/tls.js';
 import type { ProxySettings } from '../../proxy/settings.js';
-import type { ShardId } from './layout.js';
+import type { ShardId } from './shard-layout.js';
 import type { MemberList, MemberName } from './member-list.js';
 import type { MemoryBudget } from './memory-budget.js';
 import type { ProcessLimits } from './process-limits.js';

@@ -3,7 +3,7 @@ import { versionRefusal } from '../../failover/protocol-version.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import type { Keyring } from '../model/keyring.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import type { Report } from '../model/status-report.js';
 import type { PeerRequest } from './protocol.js';
 import { impliedRequestVersion } from './version-6.js';
 

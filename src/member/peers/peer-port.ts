@@ -4,9 +4,9 @@ import { parseJson } from '../../base/platform/json-schemas.js';
 import type { Connection, ConnectionHandler, Timer, Timers } from '../../base/platform/platform.js';
 import { bytesFromText, textFromBytes, withoutLineBreaks } from '../../base/resp/ascii.js';
 import { ReplyReader, type WireReply } from '../../base/resp/reply-reader.js';
-import type { Relay } from '../detours/relay.js';
+import type { TunnelRelay } from '../detours/tunnel-relay.js';
 import { beginsTunnel } from '../detours/tunnel.js';
-import type { Report } from '../model/report.js';
+import type { Report } from '../model/status-report.js';
 import { PEER_IDLE_TIMEOUT_MS } from '../timeouts.js';
 import {
   COMMAND,
@@ -63,7 +63,7 @@ export class PeerPort {
     private readonly handler: RequestHandler,
     private readonly maxConnections: number,
     private readonly witness: () => Witness | null,
-    private readonly relay: Relay | null = null,
+    private readonly relay: TunnelRelay | null = null,
   ) {
     this.heartbeat = new MachineHeartbeat(timers);
   }
@@ -126,7 +126,7 @@ class PeerConnection implements ConnectionHandler {
     private readonly handler: RequestHandler,
     private readonly witness: () => Witness | null,
     private readonly heartbeat: MachineHeartbeat,
-    private readonly relay: Relay | null,
+    private readonly relay: TunnelRelay | null,
     private readonly onGone: () => void,
   ) {}
 
@@ -183,7 +183,7 @@ class PeerConnection implements ConnectionHandler {
     this.write(`*1\r\n${this.encode(response, true)}`);
   }
 
-  private becomeTunnel(relay: Relay, firstChunk: Buffer): void {
+  private becomeTunnel(relay: TunnelRelay, firstChunk: Buffer): void {
     const { connection } = this;
     connection.handler = relay.accept(connection, {
       onConnected: () => (this.hasLoggedIn = this.isTunnel = true),

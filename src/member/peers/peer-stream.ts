@@ -7,7 +7,7 @@ import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Contact, ContactState } from '../model/peer-contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import type { Report } from '../model/status-report.js';
 import {
   CLOCK_SAMPLE_LIMIT_MS,
   HEARTBEAT_MS,

@@ -1,7 +1,7 @@
 /** The streams from a set of members, and the latest state received on each. */
 import type { Contacts } from '../model/peer-contact.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Report } from '../model/report.js';
+import type { Report } from '../model/status-report.js';
 import { PEER_ROUND_MS } from '../timeouts.js';
 import type { HeartbeatListener } from './machine-heartbeat.js';
 import { PeerStream, type PeersOwner, type PeersPlatform } from './peer-stream.js';

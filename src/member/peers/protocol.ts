@@ -17,7 +17,7 @@ import {
   positionShape,
   type Assignment,
   type LedgerPosition,
-} from '../../instance/administration/changes.js';
+} from '../../instance/administration/config-changes.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
@@ -27,11 +27,11 @@ import { LATENCY_BUCKETS_MS, type ProxyLatencyTracker } from '../../proxy/latenc
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { keyringShape, type Keyring } from '../model/keyring.js';
 import { memberName, type MemberName } from '../model/member-list.js';
-import { reportShape, serverIn, slotRangesShape, type Report } from '../model/report.js';
-import { routingShape, type Routing } from '../model/routing.js';
-import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/shared-ledger.js';
+import { reportShape, serverIn, slotRangesShape, type Report } from '../model/status-report.js';
+import { routingShape, type Routing } from '../model/proxy-routing.js';
+import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/config-ledger-messages.js';
 import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
-import type { PasswordLogin, UserLogin } from '../model/users.js';
+import type { PasswordLogin, UserLogin } from '../model/internal-users.js';
 import { fromVersion6, impliedReportVersion, version6ReportShape, type Version6Report } from './version-6.js';
 
 export const COMMAND = 'MEMBER';
@@ -61,7 +61,7 @@ export type AdminRequest = { readonly order: AdminCommand } & Required<
   Pick<PeerRequest, 'subject' | 'lostSlots'>
 >;
 
-/** The users of a member's `--config`, without their permissions (access/file-users.ts). */
+/** The users of a member's `--config`, without their permissions (access/config-file-users.ts). */
 export interface FileLogins {
   readonly digest: string;
   readonly users: readonly Assignment[];
@@ -96,7 +96,7 @@ export interface PeerRequest extends PasswordLogin {
   /** The stamps of the sender's keyring and ledger. The response has the receiver's keyring or ledger if they differ. */
   readonly keyring?: Pick<Keyring, 'origin' | 'serial'> & { readonly stamp: string };
   readonly ledger?: string;
-  /** The position of the sender's ledger, and the position up to which the sender has merged the receiver's (access/ledger-exchange.ts). */
+  /** The position of the sender's ledger, and the position up to which the sender has merged the receiver's (access/config-ledger-sync.ts). */
   readonly position?: LedgerPosition;
   readonly cursor?: LedgerPosition;
   /** The sender has joined the group, but the other members have never listed it. */

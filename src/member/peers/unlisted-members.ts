@@ -7,7 +7,7 @@
 import type { Clock } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberList, MemberName } from '../model/member-list.js';
-import type { MemberCondition } from '../model/conditions.js';
+import type { MemberCondition } from '../model/status-conditions.js';
 import { REPORT_EXPIRY_MS, WARNING_DELAY_MS, PEER_ROUND_MS } from '../timeouts.js';
 
 export class UnlistedMembers {

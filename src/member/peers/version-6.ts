@@ -5,14 +5,14 @@
  * - A server's view is called `server`, and its `isInSync` is called `counts`.
  * - With `--shards` the record of a server names other servers (`serverName`), and not their members.
  *
- * Delete this file in 0.8.0, together with `passwordTokens`, `isRefusedRun`, `version6MemberIn` and the server's user `sentinel` (model/users.ts).
+ * Delete this file in 0.8.0, together with `passwordTokens`, `isRefusedRun`, `version6MemberIn` and the server's user `sentinel` (model/internal-users.ts).
  */
 import * as v from 'valibot';
 import type { Shaped } from '../../base/platform/json-schemas.js';
 import { impliedVersion } from '../../failover/protocol-version.js';
-import { shardIdFields } from '../model/layout.js';
+import { shardIdFields } from '../model/shard-layout.js';
 import { isSharded, memberOfServer, serverName, type MemberName } from '../model/member-list.js';
-import type { MemberCondition } from '../model/conditions.js';
+import type { MemberCondition } from '../model/status-conditions.js';
 import {
   noteTextsOf,
   reportShape,
@@ -21,7 +21,7 @@ import {
   type Report,
   type ServerReport,
   type ServerView,
-} from '../model/report.js';
+} from '../model/status-report.js';
 
 const wireViewShape = v.object({ counts: v.boolean(), ...v.omit(serverViewShape, ['isInSync']).entries });
 const wireServerFields = {

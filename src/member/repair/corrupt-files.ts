@@ -2,10 +2,10 @@
 import { basename, dirname, join } from 'node:path';
 import { CorruptNodesFile, parseNodesFile } from '../../cluster/nodes-file/codec.js';
 import { parseState } from '../../failover/durable/persistent-state.js';
-import { describesNewerFormat } from '../../data/rdb/newer-formats.js';
+import { describesNewerFormat } from '../../data/rdb/unsupported-formats.js';
 import { LOAD_FAILURE_FILE, MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import { ManifestError, parseManifest, type Manifest } from '../../engine/persistence/aof/manifest.js';
-import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
+import { textOfReplacedFile } from '../../base/platform/in-place-file-replacement.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { textFromBytes } from '../../base/resp/ascii.js';

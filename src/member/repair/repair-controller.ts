@@ -1,21 +1,25 @@
 /**
- * Applies decisions/repair.ts. It keeps the server from starting while its files are corrupt or its disk is failing, so that the member
+ * Applies decisions/corruption-repair.ts. It keeps the server from starting while its files are corrupt or its disk is failing, so that the member
  * itself keeps running.
  */
 import { join } from 'node:path';
 import type { Logger } from '../../base/log/logger.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { mayDiscardCorruptFiles, otherDataMembers, successorOfFailingMaster } from '../decisions/repair.js';
+import {
+  mayDiscardCorruptFiles,
+  otherDataMembers,
+  successorOfFailingMaster,
+} from '../decisions/corruption-repair.js';
 import { DiskCheck } from '../directory/disk-check.js';
 import type { MemberDirectory } from '../directory/member-directory.js';
 import { serverAddress, shortName } from '../model/member-list.js';
-import type { Blocker } from '../model/report.js';
+import type { Blocker } from '../model/status-report.js';
 import type { Machine, MemberSettings } from '../model/settings.js';
 import type { ServerProcess } from '../components/server-process.js';
-import type { LocalView } from '../decisions/local-view.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
 import type { ServerFiles } from '../directory/server-files.js';
-import { hostsOf } from '../model/layout.js';
+import { hostsOf } from '../model/shard-layout.js';
 import {
   DISK_SWITCHOVER_RETRY_MS,
   ELECTION_MS,
@@ -23,9 +27,9 @@ import {
   READ_ERROR_MS,
   RETRY_MS,
 } from '../timeouts.js';
-import { describesNewerFormat } from '../../data/rdb/newer-formats.js';
+import { describesNewerFormat } from '../../data/rdb/unsupported-formats.js';
 import { CorruptFiles, type Corruption } from './corrupt-files.js';
-import { ForeignFiles } from './foreign-files.js';
+import { StrayDataFiles } from './stray-data-files.js';
 
 /** A volume that is briefly unavailable gives this error even for intact files. */
 const TRANSIENT_ERROR = /Input\/output error/;
@@ -44,7 +48,7 @@ export interface RepairContext {
 export class RepairController {
   isFsyncOverdue = false;
   private readonly files: CorruptFiles;
-  private readonly foreignFiles: ForeignFiles;
+  private readonly foreignFiles: StrayDataFiles;
   readonly diskCheck: DiskCheck;
   private corruption: Corruption | null = null;
   private corruptSinceMs: number;
@@ -67,7 +71,7 @@ export class RepairController {
       () => memberDirectory.state.isFounding,
       (problem) => this.diskCheck.recordFailure(problem),
     );
-    this.foreignFiles = new ForeignFiles(machine.platform, settings, context.serverFiles, () =>
+    this.foreignFiles = new StrayDataFiles(machine.platform, settings, context.serverFiles, () =>
       context.onChange(),
     );
     this.diskCheck = new DiskCheck(machine.platform, settings.directory, () => context.onChange());
@@ -186,7 +190,7 @@ export class RepairController {
     return false;
   }
 
-  reconcile(local: LocalView, server: ServerProcess | null, hasAllComponents: boolean): void {
+  reconcile(local: LocalGroupView, server: ServerProcess | null, hasAllComponents: boolean): void {
     const { groupView } = local;
     const view = server?.view ?? null;
     this.isAofFailing = view?.info.get('aof_last_write_status') === 'err';
@@ -241,7 +245,7 @@ export class RepairController {
     return true;
   }
 
-  private switchOver({ groupView, shard, localServer }: LocalView, server: ServerProcess): void {
+  private switchOver({ groupView, shard, localServer }: LocalGroupView, server: ServerProcess): void {
     const { list } = groupView;
     const successor = successorOfFailingMaster(groupView, shard);
     // In a cluster the successor sends the command.

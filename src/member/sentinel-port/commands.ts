@@ -23,18 +23,18 @@ import {
 } from '../../sentinel/commands/subcommand.js';
 import { applySettings } from '../../sentinel/configuration/master-settings.js';
 import type { SentinelEventPublisher } from '../../sentinel/event-publisher.js';
-import { defaultPeriods } from '../../sentinel/periods.js';
+import { defaultPeriods } from '../../sentinel/timing-parameters.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandHandler, CommandSpec } from '../../engine/server/dispatch/command.js';
 import { addressOf, nameAt } from '../model/member-list.js';
 import { MASTER_NAME } from '../components/configuration.js';
-import type { Announcer } from './announcer.js';
+import type { MasterAnnouncer } from './master-announcer.js';
 import type { SentinelPortContext } from './context.js';
 import { fieldsOf, rankingOf, failoverSafetyOf } from './reply-fields.js';
 import type { ExternalReplicas } from './external-replicas.js';
 import type { MasterAddressQueries } from './master-address-queries.js';
-import { MANAGED_SENTINEL_ADVICE, adviceForSettings } from './refused-settings.js';
-import { ServerRequests } from './server-requests.js';
+import { MANAGED_SENTINEL_ADVICE, adviceForSettings } from './immutable-settings.js';
+import { ServerBackedSubcommands } from './server-backed-subcommands.js';
 import type { SentinelModel, SentinelInstance } from './sentinel-model.js';
 
 interface CommandDependencies {
@@ -42,7 +42,7 @@ interface CommandDependencies {
   readonly config: ServerConfig;
   readonly group: SentinelModel;
   readonly events: SentinelEventPublisher;
-  readonly announcer: Announcer;
+  readonly announcer: MasterAnnouncer;
   readonly external: ExternalReplicas;
   readonly masterQueries: MasterAddressQueries;
 }
@@ -51,7 +51,7 @@ type Handlers = Record<SubcommandName, CommandHandler>;
 
 export function portCommands(dependencies: CommandDependencies): CommandSpec[] {
   const { context, group } = dependencies;
-  const requests = new ServerRequests(context, group, dependencies.external);
+  const requests = new ServerBackedSubcommands(context, group, dependencies.external);
   const handlers: Handlers = {
     ...readHandlers(dependencies),
     ...writeHandlers(dependencies),

@@ -7,7 +7,7 @@ import {
   type LedgerPosition,
   type Subject,
   type SubjectValue,
-} from '../../instance/administration/changes.js';
+} from '../../instance/administration/config-changes.js';
 import { INTERNAL_USER_PREFIX } from '../../instance/administration/member-protocol.js';
 import { BytesMap } from '../../base/resp/bytes-map.js';
 import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
@@ -15,8 +15,8 @@ import type { User } from '../../engine/server/acl/user.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import type { Server } from '../../engine/server/server.js';
-import { loginRules } from '../access/file-users.js';
-import { mastersWithOpenGate } from '../access/quorums.js';
+import { loginRules } from '../access/config-file-users.js';
+import { mastersWithOpenGate } from '../access/config-change-quorums.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import type { SentinelPortContext } from './context.js';

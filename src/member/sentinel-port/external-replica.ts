@@ -8,8 +8,8 @@ import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Timer } from '../../base/platform/platform.js';
 import { parseInfo, type InfoReport } from '../../sentinel/instances/info-report.js';
 import { nameAt, type MemberName } from '../model/member-list.js';
-import type { KnownReplica, ServerView } from '../model/report.js';
-import { readInfo } from '../components/server-view.js';
+import type { KnownReplica, ServerView } from '../model/status-report.js';
+import { readInfo } from '../components/server-state-query.js';
 import { COMMAND_TIMEOUT_MS, HEARTBEAT_MS, REPOINTED_PROBE_MS } from '../timeouts.js';
 import type { SentinelPortContext } from './context.js';
 

@@ -5,7 +5,7 @@
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { addressOf, nameAt, type MemberName } from '../model/member-list.js';
-import type { KnownReplica } from '../model/report.js';
+import type { KnownReplica } from '../model/status-report.js';
 import type { SentinelPortContext } from './context.js';
 import { ExternalReplica } from './external-replica.js';
 

@@ -4,7 +4,7 @@
  */
 import type { Epoch } from '../../failover/epoch.js';
 import type { LeaderStage, ReconfigurationStage } from '../../failover/events.js';
-import type { NodeId, PeerReference } from '../../failover/identity.js';
+import type { NodeId, PeerReference } from '../../failover/node-ids.js';
 import type { SentinelEventPublisher } from '../../sentinel/event-publisher.js';
 
 /** A reachable replica other than the former master. */

@@ -10,9 +10,9 @@ import type { Fields } from '../../sentinel/commands/instance-fields.js';
 import { MASTER_SETTINGS } from '../../sentinel/configuration/master-settings.js';
 import type { DurableReadiness } from '../../sentinel/failover/durable-readiness.js';
 import type { InfoSection } from '../../engine/server/info.js';
-import { electionPenaltyOf } from '../decisions/fitness.js';
+import { electionPenaltyOf } from '../decisions/master-fitness.js';
 import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
-import type { ServerView } from '../model/report.js';
+import type { ServerView } from '../model/status-report.js';
 import type { SentinelModel, SentinelInstance } from './sentinel-model.js';
 
 const DEFAULT_PRIORITY = 100;

@@ -1,13 +1,13 @@
 /** Presents the group in Sentinel's terms: instances with their flags, and an event for each change. It makes no decisions. */
 import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import { toEpoch } from '../../failover/epoch.js';
-import { toNodeId, type PeerReference } from '../../failover/identity.js';
+import { toNodeId, type PeerReference } from '../../failover/node-ids.js';
 import type { Clock, Timer, Timers } from '../../base/platform/platform.js';
 import type { MasterSettings } from '../../sentinel/configuration/master-settings.js';
 import type { SentinelEventPublisher } from '../../sentinel/event-publisher.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
-import type { Announcement, ServerView } from '../model/report.js';
+import type { Announcement, ServerView } from '../model/status-report.js';
 import type { ComponentKind } from '../model/settings.js';
 import { MASTER_NAME } from '../components/configuration.js';
 import type { ShardView } from '../decisions/shard-view.js';

@@ -5,28 +5,28 @@ import { loadConfig } from '../../base/config/config-file.js';
 import { ServerConfig } from '../../base/config/server-config.js';
 import { REDIS_VERSION } from '../../base/config/version.js';
 import { toEpoch } from '../../failover/epoch.js';
-import { toNodeId } from '../../failover/identity.js';
-import { firstSpareDescriptor } from '../../instance/launch/open-files.js';
+import { toNodeId } from '../../failover/node-ids.js';
+import { firstSpareDescriptor } from '../../instance/launch/open-files-limit.js';
 import { createSentinelCore } from '../../instance/launch/sentinel-server.js';
 import type { LogFields } from '../../base/log/logger.js';
 import type { Connection, Listener } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { defaultMasterSettings, type MasterSettings } from '../../sentinel/configuration/master-settings.js';
 import { SentinelEventPublisher } from '../../sentinel/event-publisher.js';
-import { defaultPeriods } from '../../sentinel/periods.js';
+import { defaultPeriods } from '../../sentinel/timing-parameters.js';
 import { Client } from '../../engine/server/clients/client.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
 import { majorityOf } from '../../failover/vote-count.js';
-import { listeningOnAll } from '../addresses/listening.js';
+import { listeningOnAll } from '../addresses/bind-addresses.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { ServeError } from '../model/errors.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import { UNLIMITED_PROCESS } from '../model/process-limits.js';
-import type { SentinelView } from '../model/report.js';
+import type { SentinelView } from '../model/status-report.js';
 import { sentinelPortLines } from '../components/configuration.js';
 import { FAILOVER_MARGIN_MS } from '../timeouts.js';
-import type { Announcer } from './announcer.js';
+import type { MasterAnnouncer } from './master-announcer.js';
 import { portCommands } from './commands.js';
 import type { SentinelPortContext } from './context.js';
 import { cutOffRefusal } from './partition-errors.js';
@@ -54,7 +54,7 @@ export class SentinelPort {
 
   constructor(
     private readonly context: SentinelPortContext,
-    private readonly announcer: Announcer,
+    private readonly announcer: MasterAnnouncer,
     groupView: GroupView,
   ) {
     const { platform } = context.machine;

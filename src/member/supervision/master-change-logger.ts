@@ -1,9 +1,9 @@
 /** Logs the changes of the master of one server's group or shard, and warns of an outage. */
 import type { ComponentContext } from '../components/server-process.js';
-import type { LocalView } from '../decisions/local-view.js';
-import { shardName } from '../model/layout.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
+import { shardName } from '../model/shard-layout.js';
 import type { MemberName } from '../model/member-list.js';
-import { reasonIn } from '../model/conditions.js';
+import { reasonIn } from '../model/status-conditions.js';
 import { FAILOVER_MARGIN_MS, WARNING_DELAY_MS } from '../timeouts.js';
 
 export class MasterChangeLogger {
@@ -13,7 +13,7 @@ export class MasterChangeLogger {
 
   constructor(private readonly context: ComponentContext) {}
 
-  reconcile({ localServer, shard }: LocalView): void {
+  reconcile({ localServer, shard }: LocalGroupView): void {
     if (shard.members.length === 0) return;
     const { settings, schedule, log } = this.context;
     const subject = localServer.shard

@@ -2,9 +2,9 @@
  * Decides whether one server and its components are ready. It becomes ready only when it is fully healthy, and stays ready through a
  * failover.
  */
-import type { LocalView } from '../decisions/local-view.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
 import type { ReconcileResult } from '../controllers/controller.js';
-import { ConditionTimer } from '../model/condition-timer.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
 import type { Deadlines } from '../model/reconcile-scheduler.js';
 import type { MemberSettings } from '../model/settings.js';
 import { ELECTION_MS, FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from '../timeouts.js';
@@ -17,17 +17,17 @@ interface LocalState {
 
 export class Readiness {
   isReady = false;
-  private readonly conditionTimer: ConditionTimer<'unready' | 'cut off' | 'apart'>;
+  private readonly conditionTimer: StatusConditionTimer<'unready' | 'cut off' | 'apart'>;
 
   constructor(
     deadlines: Deadlines,
     private readonly settings: MemberSettings,
   ) {
-    this.conditionTimer = new ConditionTimer(deadlines);
+    this.conditionTimer = new StatusConditionTimer(deadlines);
   }
 
   update(
-    local: LocalView,
+    local: LocalGroupView,
     { isServing, isAcknowledged }: ReconcileResult,
     { hasAllComponents, isGateClosed }: LocalState,
   ): void {

@@ -22,17 +22,17 @@
  */
 import type { Proxy } from '../../proxy/proxy.js';
 import { formatAddress } from '../../client/address.js';
-import { membersIn } from '../access/secret-controller.js';
+import { membersIn } from '../access/secret-rotation-controller.js';
 import { startGroupProxy, notifySlowServers } from '../components/proxy.js';
-import { LayoutController } from '../controllers/layout-controller.js';
+import { ShardLayoutController } from '../controllers/shard-layout-controller.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { layoutConditions } from '../decisions/layout-conditions.js';
-import { LocalView } from '../decisions/local-view.js';
+import { layoutConditions } from '../decisions/shard-layout-conditions.js';
+import { LocalGroupView } from '../decisions/local-group-view.js';
 import type { Keyring } from '../model/keyring.js';
 import { proxyPortOf, serverAddress } from '../model/member-list.js';
-import type { MemberCondition } from '../model/conditions.js';
-import { serverIn, type Group, type Report } from '../model/report.js';
-import { slowServersIn } from '../model/routing.js';
+import type { MemberCondition } from '../model/status-conditions.js';
+import { serverIn, type Group, type Report } from '../model/status-report.js';
+import { slowServersIn } from '../model/proxy-routing.js';
 import type { ReconcileScheduler } from '../model/reconcile-scheduler.js';
 import type { RepairController } from '../repair/repair-controller.js';
 import type { Supervisor, SupervisorContext } from './supervisor.js';
@@ -56,12 +56,12 @@ export abstract class Servers {
   /** The supervisor of a member without `--shards`. */
   abstract readonly single: Supervisor | null;
   /** Null outside a cluster. */
-  readonly layouts: LayoutController | null;
+  readonly layouts: ShardLayoutController | null;
   protected readonly shared: SupervisorContext;
 
   constructor(protected readonly context: ServersContext) {
     const { settings, memberDirectory, log, schedule } = context;
-    this.layouts = settings.list.isCluster ? new LayoutController(memberDirectory, log, schedule) : null;
+    this.layouts = settings.list.isCluster ? new ShardLayoutController(memberDirectory, log, schedule) : null;
     this.shared = {
       ...context,
       proxy: () => this.proxy,
@@ -112,9 +112,9 @@ export abstract class Servers {
   }
 
   /** The supervisors whose servers are in the layout, with their views. */
-  placedIn(groupView: GroupView): { readonly supervisor: Supervisor; readonly local: LocalView }[] {
+  placedIn(groupView: GroupView): { readonly supervisor: Supervisor; readonly local: LocalGroupView }[] {
     return this.supervisors.flatMap((supervisor) => {
-      const local = LocalView.of(groupView, supervisor.shard);
+      const local = LocalGroupView.of(groupView, supervisor.shard);
       return local === undefined ? [] : { supervisor, local };
     });
   }
@@ -126,7 +126,7 @@ export abstract class Servers {
   watch(localMember: Report, groupView: GroupView | null): void {
     const all = [...(groupView?.servers ?? localMember.servers)];
     for (const supervisor of this.supervisors) {
-      const local = groupView === null ? undefined : LocalView.of(groupView, supervisor.shard);
+      const local = groupView === null ? undefined : LocalGroupView.of(groupView, supervisor.shard);
       const record = serverIn(localMember, supervisor.shard);
       const index = record === undefined ? -1 : all.indexOf(record);
       if (index >= 0) all[index] = supervisor.watch(all[index], local, all.toSpliced(index, 1));

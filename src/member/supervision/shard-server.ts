@@ -5,14 +5,20 @@ import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { ClusterController, type NodePlacement } from '../controllers/cluster-controller.js';
 import type { GroupView } from '../decisions/group-view.js';
-import type { LocalView } from '../decisions/local-view.js';
-import { switchoverReason, type SwitchoverReason } from '../decisions/master-spread.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
+import { switchoverReason, type SwitchoverReason } from '../decisions/master-balancing.js';
 import type { ShardView } from '../decisions/shard-view.js';
-import { ConditionTimer } from '../model/condition-timer.js';
-import { isSameShard, shardedLayoutOf, shardName, type NamedShard, type ShardId } from '../model/layout.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
+import {
+  isSameShard,
+  shardedLayoutOf,
+  shardName,
+  type NamedShard,
+  type ShardId,
+} from '../model/shard-layout.js';
 import { machineBudgetBytes, memoryBudget } from '../model/memory-budget.js';
-import type { MemberCondition } from '../model/conditions.js';
-import { blockerCondition, type ServerReport, type Blocker } from '../model/report.js';
+import type { MemberCondition } from '../model/status-conditions.js';
+import { blockerCondition, type ServerReport, type Blocker } from '../model/status-report.js';
 import { RepairController } from '../repair/repair-controller.js';
 import { ELECTION_MS, FAILBACK_DELAY_MS, FAILOVER_MARGIN_MS, RETRY_MS } from '../timeouts.js';
 import { Supervisor, type SupervisorContext } from './supervisor.js';
@@ -31,7 +37,7 @@ export class ShardServer implements NodePlacement {
   /** The shard has had no master for longer than a failover takes. */
   isShardDown = false;
 
-  private readonly conditionTimer: ConditionTimer<SwitchoverReason | 'down'>;
+  private readonly conditionTimer: StatusConditionTimer<SwitchoverReason | 'down'>;
   private syncRequestedAtMs = -Infinity;
   private setsBudget = false;
   private failure: Blocker | undefined;
@@ -64,7 +70,7 @@ export class ShardServer implements NodePlacement {
       },
     };
     this.supervisor = new Supervisor(context, new RepairController(context));
-    this.conditionTimer = new ConditionTimer(schedule);
+    this.conditionTimer = new StatusConditionTimer(schedule);
   }
 
   get wasPlaced(): boolean {
@@ -104,7 +110,7 @@ export class ShardServer implements NodePlacement {
     return this.turns.includes('copy') || slotCount === 0 || !isWritable;
   }
 
-  reconcile(local: LocalView, server: ServerProcess): MemberCondition[] {
+  reconcile(local: LocalGroupView, server: ServerProcess): MemberCondition[] {
     const { conditionTimer } = this;
     const reason = switchoverReason(local);
     const isDrainDue = conditionTimer.isDue('drain', reason === 'drain', ELECTION_MS);
@@ -118,7 +124,7 @@ export class ShardServer implements NodePlacement {
     return [];
   }
 
-  supervise(local: LocalView, { memoryDivisor, isDraining }: NamedShard): void {
+  supervise(local: LocalGroupView, { memoryDivisor, isDraining }: NamedShard): void {
     const { supervisor } = this;
     const { context } = supervisor;
     const { settings } = context;

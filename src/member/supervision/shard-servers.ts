@@ -2,13 +2,13 @@
 import { isSystemError } from '../../base/platform/system-errors.js';
 import { invariant } from '../../failover/durable/invariant.js';
 import { clusterSeeds } from '../components/proxy.js';
-import { keyCountIn } from '../components/server-view.js';
+import { keyCountIn } from '../components/server-state-query.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { LocalView } from '../decisions/local-view.js';
-import { replacementCondition } from '../decisions/layout-conditions.js';
+import { LocalGroupView } from '../decisions/local-group-view.js';
+import { replacementCondition } from '../decisions/shard-layout-conditions.js';
 import { mayDeleteFiles } from '../decisions/shard-removal.js';
 import { ShardDirectories } from '../directory/shard-directories.js';
-import { ConditionTimer } from '../model/condition-timer.js';
+import { StatusConditionTimer } from '../model/status-condition-timer.js';
 import {
   hostsOf,
   isSameShard,
@@ -18,15 +18,15 @@ import {
   type NamedShard,
   type ShardedLayout,
   type ShardId,
-} from '../model/layout.js';
+} from '../model/shard-layout.js';
 import type { MemberName } from '../model/member-list.js';
-import type { MemberCondition } from '../model/conditions.js';
-import type { Group } from '../model/report.js';
+import type { MemberCondition } from '../model/status-conditions.js';
+import type { Group } from '../model/status-report.js';
 import { HEAVY_WORK_TURN_MS, SETTLED_GROUP_MS } from '../timeouts.js';
 import { Servers, type ServersContext, type ServersReport } from './servers.js';
 import { HEAVY_WORK, ShardServer } from './shard-server.js';
 import type { Supervisor } from './supervisor.js';
-import { TurnQueue } from './turn-queue.js';
+import { HeavyWorkQueue } from './heavy-work-queue.js';
 
 export class ShardServers extends Servers {
   readonly single = null;
@@ -36,7 +36,7 @@ export class ShardServers extends Servers {
   private readonly removals = new Map<ShardServer, 'stopping' | 'deleted' | 'kept'>();
   private readonly turns = HEAVY_WORK.map((work) => ({
     work,
-    turn: new TurnQueue<ShardServer>(HEAVY_WORK_TURN_MS),
+    turn: new HeavyWorkQueue<ShardServer>(HEAVY_WORK_TURN_MS),
   }));
   private readonly directories = new ShardDirectories(
     this.context.machine.platform,
@@ -45,7 +45,7 @@ export class ShardServers extends Servers {
     this.context.settings.config,
     this.context.log,
   );
-  private readonly conditionTimer = new ConditionTimer<'healthy'>(this.context.schedule);
+  private readonly conditionTimer = new StatusConditionTimer<'healthy'>(this.context.schedule);
   private seededVersion = 0;
 
   constructor(context: ServersContext) {
@@ -103,7 +103,7 @@ export class ShardServers extends Servers {
         schedule.monotonicMs(),
       );
     const conditions = placed.flatMap(({ server, shard }) => {
-      const local = LocalView.of(groupView, shard);
+      const local = LocalGroupView.of(groupView, shard);
       if (local === undefined) return [];
       server.turns = turns.flatMap(({ work, turn }) => (turn.holder === server ? work : []));
       return [

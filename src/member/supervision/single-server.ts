@@ -4,9 +4,9 @@ import { ClusterController } from '../controllers/cluster-controller.js';
 import { GroupController } from '../controllers/group-controller.js';
 import { MemberListPlacement } from '../controllers/member-list-placement.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { LocalView } from '../decisions/local-view.js';
-import type { MemberCondition } from '../model/conditions.js';
-import type { Group } from '../model/report.js';
+import { LocalGroupView } from '../decisions/local-group-view.js';
+import type { MemberCondition } from '../model/status-conditions.js';
+import type { Group } from '../model/status-report.js';
 import { Servers, type ServersReport } from './servers.js';
 import { Supervisor } from './supervisor.js';
 
@@ -32,7 +32,7 @@ export class SingleServer extends Servers {
 
   protected supervise(groupView: GroupView): { isReady: boolean; conditions: readonly MemberCondition[] } {
     const { single } = this;
-    const local = LocalView.of(groupView);
+    const local = LocalGroupView.of(groupView);
     invariant(local !== undefined, 'a member without --shards has one server');
     single.reconcile(local);
     return { isReady: single.readiness.isReady, conditions: single.reconcileResult?.conditions ?? [] };

@@ -12,22 +12,22 @@ import {
   queueOverloadIn,
   usedBytesIn,
   type LocalServerState,
-} from '../components/server-view.js';
+} from '../components/server-state-query.js';
 import type {
   ReconcileResult,
   Controller,
   ControllerContext,
   ControllerReport,
 } from '../controllers/controller.js';
-import { minLimitOf } from '../decisions/capacity.js';
-import type { LocalView } from '../decisions/local-view.js';
-import { FitnessController } from '../fitness/fitness-controller.js';
-import type { ShardId } from '../model/layout.js';
-import type { Report, ServerReport } from '../model/report.js';
+import { minLimitOf } from '../decisions/memory-capacity.js';
+import type { LocalGroupView } from '../decisions/local-group-view.js';
+import { MasterFitnessController } from '../fitness/master-fitness-controller.js';
+import type { ShardId } from '../model/shard-layout.js';
+import type { Report, ServerReport } from '../model/status-report.js';
 import type { PeerMachines } from '../peers/peers.js';
 import type { RepairController } from '../repair/repair-controller.js';
-import { BusyRelay } from '../liveness/busy-relay.js';
-import { MasterWatch } from '../liveness/master-watch.js';
+import { BusyServerNotifier } from '../liveness/busy-server-notifier.js';
+import { MasterMachineMonitor } from '../liveness/master-machine-monitor.js';
 import { MasterChangeLogger } from './master-change-logger.js';
 import { Readiness } from './readiness.js';
 
@@ -48,13 +48,13 @@ export class Supervisor {
   readonly context: ControllerContext;
   readonly access: ServerAccessSync;
   readonly stallMonitor: StallMonitor;
-  readonly fitness: FitnessController;
+  readonly fitness: MasterFitnessController;
   readonly readiness: Readiness;
 
   private lastWrite: { readonly offset: number; readonly atMs: number | undefined } | null = null;
   private minLimitBytes = 0;
-  private readonly masterWatch: MasterWatch | null;
-  private readonly busyRelay: BusyRelay;
+  private readonly masterWatch: MasterMachineMonitor | null;
+  private readonly busyRelay: BusyServerNotifier;
   private readonly masterChangeLogger: MasterChangeLogger;
   private readonly accessCoordinator: AccessCoordinator;
 
@@ -68,7 +68,7 @@ export class Supervisor {
       ...shared,
       stallMonitor: this.stallMonitor,
       // A server that is open to clients gets no password hashes, because ACL LIST shows them, and a hash can be enough to join the group
-      // (model/users.ts).
+      // (model/internal-users.ts).
       configurationInputs: () => ({
         settings,
         users,
@@ -81,10 +81,10 @@ export class Supervisor {
     };
     this.accessCoordinator = shared.accessCoordinator;
     this.access = shared.accessCoordinator.addServer(settings.shard);
-    this.fitness = new FitnessController(this.context, peers);
+    this.fitness = new MasterFitnessController(this.context, peers);
     this.readiness = new Readiness(schedule, settings);
-    this.masterWatch = settings.watchesMachines === true ? new MasterWatch(shared) : null;
-    this.busyRelay = new BusyRelay(settings);
+    this.masterWatch = settings.watchesMachines === true ? new MasterMachineMonitor(shared) : null;
+    this.busyRelay = new BusyServerNotifier(settings);
     this.masterChangeLogger = new MasterChangeLogger(this.context);
   }
 
@@ -144,7 +144,7 @@ export class Supervisor {
   }
 
   /** Tracks the master, and corrects the server's clock. This continues during a shutdown, because clients wait for it. */
-  followMaster(local: LocalView): void {
+  followMaster(local: LocalGroupView): void {
     const { controller } = this;
     this.masterWatch?.reconcile(local, controller);
     controller?.followLeader?.(local);
@@ -156,7 +156,11 @@ export class Supervisor {
    * @param local undefined before the member has a group
    * @param others all other servers
    */
-  watch(record: ServerReport, local: LocalView | undefined, others: readonly ServerReport[]): ServerReport {
+  watch(
+    record: ServerReport,
+    local: LocalGroupView | undefined,
+    others: readonly ServerReport[],
+  ): ServerReport {
     const { server, stallMonitor, busyRelay } = this;
     stallMonitor.reconcile(record.view, local);
     const updatedRecord = { ...record, ...stallMonitor.report };
@@ -167,7 +171,7 @@ export class Supervisor {
     return updatedRecord;
   }
 
-  reconcile(local: LocalView): void {
+  reconcile(local: LocalGroupView): void {
     const { controller, repair, fitness } = this;
     if (controller === null) return;
     this.minLimitBytes = minLimitOf(local);

@@ -6,7 +6,7 @@ import {
   type Cipher,
   type Storage,
   type StoragePlatform,
-} from '../../base/platform/storage.js';
+} from '../../base/platform/backup-storage.js';
 import { BackupError, LocationFull } from './errors.js';
 
 export interface BackupLocation extends Storage {

@@ -1,6 +1,6 @@
 /** Reads the age encryption keys that the user has named. No error message contains a private key. */
 import type { Platform } from '../../base/platform/platform.js';
-import { CipherError, type StoragePlatform } from '../../base/platform/storage.js';
+import { CipherError, type StoragePlatform } from '../../base/platform/backup-storage.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { BackupError } from './errors.js';
 import type { BackupLocation } from './backup-location.js';

@@ -13,17 +13,17 @@ import { compareDatasets, isSameGroup } from '../../replication/dataset/dataset-
 import { shortId, type DatasetIdentity } from '../../replication/dataset/identity.js';
 import { BackupError, hasCode } from './errors.js';
 import { readCatalog, type Catalog } from './format/catalog.js';
-import { Histories } from './format/histories.js';
-import { stagesOf, withoutSlots, type Stage } from './format/lineage.js';
-import { noteTimes, writeNote } from './format/notes.js';
-import { identityOfBackup, identityOfSpan } from './format/recorded-identity.js';
+import { ReplicationHistoryTree } from './format/replication-history-tree.js';
+import { stagesOf, withoutSlots, type Stage } from './format/dataset-lineage.js';
+import { noteTimes, writeNote } from './format/marker-objects.js';
+import { identityOfBackup, identityOfSpan } from './format/backup-dataset-identity.js';
 import { recipientsOf, systemOf } from './format/snapshots.js';
 import type { Origin } from './format/types.js';
-import { formatRestorePoint } from './listing/overview.js';
+import { formatRestorePoint } from './listing/restore-point-overview.js';
 import type { BackupLocation } from './backup-location.js';
-import { successesOf, type Masters } from './taking/masters.js';
+import { successesOf, type Masters } from './taking/source-masters.js';
 import { isNode, readServer, type ServerState } from './taking/server-state.js';
-import { Servers } from './taking/servers.js';
+import { SourceConnections } from './taking/source-connections.js';
 import { identityOf } from './taking/source-identity.js';
 
 /** A running follower stores a segment at least this often. */
@@ -188,7 +188,7 @@ export async function recordRefusal(
 
 /** What the location knows of its sources, oldest first. Snapshots count even if they are no restore points. */
 function sourceRecordsOf(catalog: Catalog): SourceRecord[] {
-  const histories = new Histories(catalog);
+  const histories = new ReplicationHistoryTree(catalog);
   const snapshots = catalog.manifests.map((manifest) => ({
     lastMs: manifest.atMs,
     last: identityOfBackup(manifest, histories),
@@ -217,7 +217,7 @@ async function livingMaster(
   const addresses = trace.masters
     .filter((name) => !ownTrace.some(({ address }) => formatAddress(address) === name))
     .flatMap((name) => parseAddress(name, 0) ?? []);
-  const probes = new Servers(servers.platform, logsIn ? servers.credentials : {}, PROBE_LIMIT_MS);
+  const probes = new SourceConnections(servers.platform, logsIn ? servers.credentials : {}, PROBE_LIMIT_MS);
   const states = await successesOf(addresses.map((address) => readServer(probes, address))).finally(() =>
     probes.close(),
   );
@@ -248,5 +248,7 @@ async function hasForeignFollower(
 function newestForeignMs(catalog: Catalog, source: DatasetIdentity): number | null {
   const span = catalog.summaries.flatMap(({ spans }) => spans).at(-1);
   if (span === undefined) return null;
-  return isSameDeployment(source, identityOfSpan(span, new Histories(catalog))) ? null : span.toMs;
+  return isSameDeployment(source, identityOfSpan(span, new ReplicationHistoryTree(catalog)))
+    ? null
+    : span.toMs;
 }

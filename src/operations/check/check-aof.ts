@@ -12,17 +12,17 @@ import {
   type Manifest,
 } from '../../engine/persistence/aof/manifest.js';
 import { presentSegments } from '../../engine/persistence/aof/journal/files.js';
-import { describeWrongLength } from '../../engine/persistence/aof/corrupt-length.js';
+import { describeWrongLength } from '../../engine/persistence/aof/corrupt-length-detection.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { beginsWithSnapshot } from '../../data/rdb/magic.js';
 import { isWord, textFromBytes } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
-import { CrashJournal } from './crash-journal.js';
+import { AofCrashJournal } from './aof-crash-journal.js';
 import { RdbCheck } from './check-rdb.js';
-import { fileBlocks, truncateFile } from './file-blocks.js';
+import { fileBlocks, truncateFile } from './file-block-io.js';
 import { checksumLine, FileChecksums } from '../../engine/persistence/aof/file-checksums.js';
-import { WatermarkFile } from '../../engine/persistence/aof/watermark.js';
+import { WatermarkFile } from '../../engine/persistence/aof/fsync-watermark.js';
 
 /** Ends the check after an error that has already been printed. */
 export class CheckFailed extends Error {
@@ -106,7 +106,7 @@ export class AofCheck {
     this.print('All AOF files and manifest are valid');
   }
 
-  private async completeFromJournal(journal: CrashJournal | null): Promise<void> {
+  private async completeFromJournal(journal: AofCrashJournal | null): Promise<void> {
     if (journal === null) return;
     const error = await journal.completeLog(this.options.acceptsEdits === true, (reason, isLoss) =>
       this.consentToJournalRemoval(reason, isLoss),
@@ -126,12 +126,12 @@ export class AofCheck {
     return true;
   }
 
-  private journalOf(manifestPath: string, manifest: Manifest): CrashJournal {
-    return new CrashJournal(this.platform.disk, manifestPath, manifest, (text) => this.print(text));
+  private journalOf(manifestPath: string, manifest: Manifest): AofCrashJournal {
+    return new AofCrashJournal(this.platform.disk, manifestPath, manifest, (text) => this.print(text));
   }
 
   /** Null unless the file is an increment with a manifest and a journal. */
-  private journalBeside(path: string): CrashJournal | null {
+  private journalBeside(path: string): AofCrashJournal | null {
     const { disk } = this.platform;
     const manifestPath = manifestPathOf(path);
     const hasJournal =

@@ -7,7 +7,7 @@ import { bytesFromText } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import { CheckFailed, AofCheck, type CheckOptions } from './check-aof.js';
 import { RdbCheck } from './check-rdb.js';
-import { fileBlocks } from './file-blocks.js';
+import { fileBlocks } from './file-block-io.js';
 
 const RDB_USAGE = 'Usage: vedette-check-rdb <rdb-file-name>\n';
 const AOF_USAGE =

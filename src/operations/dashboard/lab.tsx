@@ -1,6 +1,6 @@
 /** The parts of the dashboard that only `vedette up` has: the fault buttons and the proxy. */
 import { counted } from '../../base/text/format.js';
-import type { LabState } from '../monitoring/web/messages.js';
+import type { LabState } from '../monitoring/web/dashboard-messages.js';
 
 export type Act = (action: string, member?: string) => void;
 

@@ -4,7 +4,7 @@
  */
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
-import type { LabState } from '../monitoring/web/messages.js';
+import type { LabState } from '../monitoring/web/dashboard-messages.js';
 import { request } from './requests.js';
 
 export interface FeedListener {

@@ -15,8 +15,8 @@ import {
   slowTable,
   latencyText,
   type Table,
-} from '../monitoring/load/load-text.js';
-import type { LargestKeys, Load, Memory, Latencies } from '../monitoring/load/load.js';
+} from '../monitoring/load/workload-tables.js';
+import type { LargestKeys, Load, Memory, Latencies } from '../monitoring/load/workload-model.js';
 import { request } from './requests.js';
 
 const INTERVAL_MS = 2000;

@@ -1,18 +1,18 @@
 /** The dashboard. It shows what the event stream sends, and never interprets text as HTML. */
 import { render } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { backupText } from '../monitoring/model/backup.js';
-import { consistencyText } from '../monitoring/model/consistency.js';
+import { backupText } from '../monitoring/model/backup-status.js';
+import { consistencyText } from '../monitoring/model/consistency-check-results.js';
 import {
   describeFact,
   headlineOf,
   leadCauseOf,
   paragraphsOf,
   shownMigration,
-} from '../monitoring/headline.js';
+} from '../monitoring/status-headline.js';
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
-import type { LabState } from '../monitoring/web/messages.js';
+import type { LabState } from '../monitoring/web/dashboard-messages.js';
 import { Failovers } from './failovers.js';
 import { LiveFeed } from './live-feed.js';
 import { Card, LoadCards } from './load.js';

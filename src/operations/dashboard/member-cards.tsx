@@ -1,5 +1,5 @@
 /** The topology view for `vedette serve`: one card for each member, and each master above the other members of its group. */
-import { forecastsOf } from '../monitoring/headline.js';
+import { forecastsOf } from '../monitoring/status-headline.js';
 import { shardTitle, type ManagedMemberStatus, type Status } from '../monitoring/model/status.js';
 import { FaultButtons, OtherProcesses, ProxyCard, type LabProps } from './lab.js';
 import { figuresOf } from './topology.js';

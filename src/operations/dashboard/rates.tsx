@@ -2,7 +2,7 @@
 import type { Chart as ChartClass } from 'chart.js';
 import { useEffect, useRef } from 'preact/hooks';
 import { formatDuration } from '../../base/text/format.js';
-import type { LabState } from '../monitoring/web/messages.js';
+import type { LabState } from '../monitoring/web/dashboard-messages.js';
 import type { Act } from './lab.js';
 
 /** A global that the Chart.js script defines. */

@@ -4,13 +4,13 @@ import { counted } from '../../base/text/format.js';
 import { retrying, type MigrationContext, type TargetContext } from './context.js';
 import { asMigrationError, refuse } from './errors.js';
 import { isSameDeployment, SourceIdentity } from './source-identity.js';
-import { Losses } from './losses.js';
+import { DataLossChecks } from './data-loss-checks.js';
 import type { Confirm } from './rollback.js';
 import type { MigrationSide } from './migration-side.js';
-import { EMPTYING } from './target/import-claim.js';
-import { describeClone } from './target/ownership.js';
-import { fallbackRecords } from './target/retention.js';
-import { isCompleteCopy, TargetState } from './target/state.js';
+import { EMPTYING } from './target/import-lock.js';
+import { describeClone } from './target/clone-detection.js';
+import { fallbackRecords } from './target/previous-import-retention.js';
+import { isCompleteCopy, TargetMigrationState } from './target/target-migration-state.js';
 
 const DISCARD = 'To delete its data, and lose the writes that only it has, add --discard-copy.';
 
@@ -25,7 +25,7 @@ export async function abort(
   confirm: Confirm,
   openSource: SourceOpener | null,
 ): Promise<void> {
-  const state = await retrying(context, () => TargetState.read(context.target));
+  const state = await retrying(context, () => TargetMigrationState.read(context.target));
   const { phase, operation } = state.first;
   if (phase === undefined) refuse('The target has no migration.');
   if (phase !== 'rolled-back' && (phase !== 'importing' || operation !== undefined)) {
@@ -50,7 +50,7 @@ export async function abort(
 
 async function protectLastCopy(
   context: TargetContext,
-  state: TargetState,
+  state: TargetMigrationState,
   openSource: SourceOpener,
 ): Promise<void> {
   let loss: string | null;
@@ -71,10 +71,10 @@ async function protectLastCopy(
   refuse(`${loss} The target may have the only current copy.${isComplete ? open : ''} ${DISCARD}`);
 }
 
-async function findLoss(context: MigrationContext, state: TargetState): Promise<string | null> {
+async function findLoss(context: MigrationContext, state: TargetMigrationState): Promise<string | null> {
   const { source } = context;
   const shards = await source.shards();
   if (isSameDeployment(shards, state.shards) || !(await new SourceIdentity(source, state).isSource(shards)))
     return `${source.name} is not the source of this migration.`;
-  return await new Losses(context, state).ofTarget(shards);
+  return await new DataLossChecks(context, state).ofTarget(shards);
 }

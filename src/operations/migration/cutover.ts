@@ -4,11 +4,11 @@
  */
 import { formatAddress } from '../../client/address.js';
 import { cleared, ID_LENGTH, type MigrationRecord } from '../../instance/migration/migration-record.js';
-import { memoryError } from './checking/capacity.js';
-import { INCOMPLETE_SOURCE } from './checking/rules.js';
+import { memoryError } from './checking/target-memory-capacity.js';
+import { INCOMPLETE_SOURCE } from './checking/preflight-rules.js';
 import { retrying, type MigrationContext } from './context.js';
-import { CopyGuard } from './copying/copy-guard.js';
-import { reasonForFullSync } from './copying/resumption.js';
+import { FullResyncGuard } from './copying/full-resync-guard.js';
+import { reasonForFullSync } from './copying/partial-resync-decision.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
 import {
   expectFenceable,
@@ -23,24 +23,24 @@ import {
   UNDOING,
   type FenceOptions,
   type FenceReport,
-} from './fencing.js';
-import { MigrationFollower } from './follow.js';
+} from './source-fencing.js';
+import { MigrationFollower } from './migration-follower.js';
 import { SourceIdentity } from './source-identity.js';
-import { prepareWithoutSource } from './lost-source.js';
-import { Census, expectNoKeysWithoutSlots } from './source/census.js';
-import { hasMigrationFence, isFenced } from './source/fence.js';
-import { describeProblems, type Inventory, type SourceServer } from './source/inventory.js';
-import { UserRollback } from './source/user-rollback.js';
-import { dismissWaitingClients } from './source/waiting-clients.js';
+import { prepareWithoutSource } from './cutover-without-source.js';
+import { IndependentKeyCount, expectNoKeysWithoutSlots } from './source/independent-key-count.js';
+import { hasMigrationFence, isFenced } from './source/write-fence.js';
+import { describeProblems, type Inventory, type SourceServer } from './source/server-inventory.js';
+import { AclUserRollback } from './source/acl-user-rollback.js';
+import { dismissWaitingClients } from './source/disconnect-blocked-clients.js';
 import { writeCounters } from './source/write-counters.js';
-import { copyAccess } from './target/access-copy.js';
-import { catchUp } from './target/catch-up.js';
-import { describeClone } from './target/ownership.js';
-import { fallbackRecords } from './target/retention.js';
-import { isCompleteCopy, TargetState } from './target/state.js';
+import { copyAccess } from './target/acl-and-config-copy.js';
+import { catchUp } from './target/replication-catch-up.js';
+import { describeClone } from './target/clone-detection.js';
+import { fallbackRecords } from './target/previous-import-retention.js';
+import { isCompleteCopy, TargetMigrationState } from './target/target-migration-state.js';
 import { verify, verifyKeys, type KeyName } from './verify.js';
-import { CountCheck } from './verifying/counts.js';
-import { expectEqual } from './verifying/differences.js';
+import { KeyCountCheck } from './verifying/key-count-check.js';
+import { expectEqual } from './verifying/difference-messages.js';
 
 /** The source is only fenced when the target catches up this quickly, because writes pause for about as long. */
 const LAG_LIMIT_MS = 500;
@@ -84,7 +84,7 @@ export class Cutover {
   async run(): Promise<CutoverResult> {
     const { context } = this;
     try {
-      const state = await retrying(context, () => TargetState.read(context.target));
+      const state = await retrying(context, () => TargetMigrationState.read(context.target));
       const { phase, operation } = state.first;
       if (phase === undefined)
         refuse('The target has no migration. Start one with `vedette migrate follow`.');
@@ -110,12 +110,12 @@ export class Cutover {
     }
   }
 
-  private async cutOver({ first }: TargetState): Promise<void> {
+  private async cutOver({ first }: TargetMigrationState): Promise<void> {
     const { context } = this;
     this.mayBeFenced = first.operation !== undefined;
     // Read the source's servers again, so that an undo cannot reach another source.
     const inventory = await retrying(context, async () =>
-      this.identify(await TargetState.read(context.target)),
+      this.identify(await TargetMigrationState.read(context.target)),
     );
     try {
       await retrying(context, () => this.prepare(inventory));
@@ -126,7 +126,7 @@ export class Cutover {
         expectEqual(verification, first.scanned === undefined ? START_AGAIN : COPY_AGAIN);
       // Users and settings may have changed during the verification, so they come after it.
       const gaps = await retrying(context, async () =>
-        copyAccess(context, await TargetState.read(context.target)),
+        copyAccess(context, await TargetMigrationState.read(context.target)),
       );
       for (const text of gaps) context.onEvent({ event: 'warning', text });
       await retrying(context, () => this.awaitShortLag());
@@ -138,7 +138,7 @@ export class Cutover {
     }
   }
 
-  private async identify(state: TargetState): Promise<Inventory> {
+  private async identify(state: TargetMigrationState): Promise<Inventory> {
     const { source, onEvent } = this.context;
     const inventory = await source.inventory();
     await new SourceIdentity(source, state).expect(await source.shards(), inventory);
@@ -149,9 +149,9 @@ export class Cutover {
 
   private async prepare(earlier: Inventory): Promise<void> {
     const { context, options } = this;
-    const state = await TargetState.read(context.target);
+    const state = await TargetMigrationState.read(context.target);
     const inventory = await this.refreshed(earlier, state);
-    const openSlot = new Census(inventory).openSlotError();
+    const openSlot = new IndependentKeyCount(inventory).openSlotError();
     if (openSlot !== null) unavailable(openSlot);
     await expectNoKeysWithoutSlots(context.source, inventory.servers[0]);
     expectCompleteCopy(state);
@@ -165,7 +165,7 @@ export class Cutover {
 
   private async awaitShortLag(): Promise<void> {
     const { platform, target } = this.context;
-    if ((await TargetState.read(target)).first.scanned !== undefined) return;
+    if ((await TargetMigrationState.read(target)).first.scanned !== undefined) return;
     await this.awaitWrites();
     const startMs = platform.clock.monotonicMs();
     await this.awaitWrites();
@@ -180,12 +180,12 @@ export class Cutover {
     interrupted: string | undefined,
   ): Promise<void> {
     const { context, options, operation } = this;
-    const before = await TargetState.read(context.target);
+    const before = await TargetMigrationState.read(context.target);
     if (before.first.phase === 'complete') return await before.open();
     this.expectNoOtherOperation(before, interrupted);
     const present = await this.refreshed(inventory, before);
     expectNoOpenSlot(present);
-    const begun = { operation, users: await UserRollback.digests(context, before), ...before.owner };
+    const begun = { operation, users: await AclUserRollback.digests(context, before), ...before.owner };
     this.mayBeFenced = true;
     if (options.areWritersStopped) await before.update(0, begun);
     else {
@@ -205,7 +205,7 @@ export class Cutover {
     expectNoOpenSlot(last);
     if (!options.areWritersStopped && !last.servers.every(isFenced))
       unavailable('A server of the source has restarted or joined without the fence.');
-    await new CountCheck(context, new Census(last), isFollowed).expectNoShortfall();
+    await new KeyCountCheck(context, new IndependentKeyCount(last), isFollowed).expectNoShortfall();
     if (
       (options.areWritersStopped || isScriptable) &&
       this.counters !== (await writeCounters(context.source))
@@ -218,7 +218,7 @@ export class Cutover {
   /** Repeats a cutover after its commit, or to cancel an uncommitted rollback. A restart may have removed the fence. */
   private async repeat(): Promise<void> {
     const { context, options, operation } = this;
-    const state = await TargetState.read(context.target);
+    const state = await TargetMigrationState.read(context.target);
     const { phase } = state.first;
     if (phase !== 'complete' && phase !== 'exporting') throw conflict();
     // Without a fence to restore, the source need not respond any more.
@@ -238,7 +238,7 @@ export class Cutover {
           text: `${name} had no fence. The target lacks any writes that it has accepted since the cutover.`,
         });
       this.fenced = inventory.servers;
-      const wasOpen = !new Census(inventory).masters.every(isFenced);
+      const wasOpen = !new IndependentKeyCount(inventory).masters.every(isFenced);
       this.report = await setFence(context, state, inventory, {
         operation,
         ...(wasOpen ? { unfenced: '1' } : {}),
@@ -249,20 +249,21 @@ export class Cutover {
 
   private async openWithoutSource(): Promise<void> {
     const { context } = this;
-    const isClone = (await describeClone(context.target, await TargetState.read(context.target))) !== null;
+    const isClone =
+      (await describeClone(context.target, await TargetMigrationState.read(context.target))) !== null;
     const state = await prepareWithoutSource(context, this.options, isClone);
     await this.expectCapacity(state);
     // If the source returns, it may have writes that never reached the target.
     const fields: MigrationRecord = { unfenced: '1', quiet: '', ...state.owner };
     if (!isClone) return await state.open(fields);
     // The first shard keeps its record until the end, so that the step can be repeated.
-    const settled = await TargetState.read(context.target);
+    const settled = await TargetMigrationState.read(context.target);
     for (const [shard, record] of [...settled.records.entries()].toReversed())
       if (record.phase !== undefined) await settled.update(shard, cleared(record));
   }
 
   /** Reads the servers again. Refuses if they cannot get this migration's fence. */
-  private async refreshed(earlier: Inventory, { first }: TargetState): Promise<Inventory> {
+  private async refreshed(earlier: Inventory, { first }: TargetMigrationState): Promise<Inventory> {
     const inventory = await this.context.source.inventory(earlier);
     const [master] = inventory.servers;
     expectOneMaster(inventory);
@@ -274,7 +275,7 @@ export class Cutover {
     return inventory;
   }
 
-  private async awaitWrites(): Promise<TargetState> {
+  private async awaitWrites(): Promise<TargetMigrationState> {
     const { context } = this;
     const { outcome, state } = await catchUp(context);
     if (outcome === 'reached') return state;
@@ -285,7 +286,7 @@ export class Cutover {
     const shards = await context.source.shards();
     const reason = reasonForFullSync(state, shards);
     if (reason !== null) {
-      await new CopyGuard(context, false).expectReplaceable(state, shards);
+      await new FullResyncGuard(context, false).expectReplaceable(state, shards);
       refuse(`The target needs a new full copy, because ${reason}. Run \`vedette migrate follow\`.`);
     }
     this.following ??= new MigrationFollower(context, { mayCopy: false })
@@ -294,13 +295,13 @@ export class Cutover {
     return unavailable('The target does not receive the last writes.');
   }
 
-  private async confirmScan(state: TargetState): Promise<TargetState> {
+  private async confirmScan(state: TargetMigrationState): Promise<TargetMigrationState> {
     if (state.first.scanned !== (await writeCounters(this.context.source)))
       expectEqual(await verify(this.context), COPY_AGAIN);
     return state;
   }
 
-  private async expectCapacity({ shards }: TargetState): Promise<void> {
+  private async expectCapacity({ shards }: TargetMigrationState): Promise<void> {
     await Promise.all(
       shards.masters.map(async ({ address }) => {
         const error = memoryError(formatAddress(address), await this.context.target.info(address, 'memory'));
@@ -309,7 +310,7 @@ export class Cutover {
     );
   }
 
-  private expectNoOtherOperation({ first }: TargetState, alternative: string | undefined): void {
+  private expectNoOtherOperation({ first }: TargetMigrationState, alternative: string | undefined): void {
     if (first.phase !== 'importing' || ![this.operation, alternative].includes(first.operation))
       throw conflict();
   }
@@ -327,7 +328,7 @@ export class Cutover {
   }
 }
 
-function expectCompleteCopy(state: TargetState): void {
+function expectCompleteCopy(state: TargetMigrationState): void {
   const { failure, records, first } = state;
   if (failure !== undefined)
     refuse(`The migration has failed: ${failure}. Fix that, and run \`vedette migrate follow\` again.`);
@@ -347,7 +348,7 @@ function expectCompleteCopy(state: TargetState): void {
 
 /** Refuses a source with a migrating slot. This is not retried, because a fenced source cannot finish the move. */
 function expectNoOpenSlot(inventory: Inventory): void {
-  const error = new Census(inventory).openSlotError();
+  const error = new IndependentKeyCount(inventory).openSlotError();
   if (error !== null) refuse(error);
 }
 

@@ -4,18 +4,18 @@ import type { Platform } from '../../base/platform/platform.js';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { InfoFields } from '../../client/info.js';
-import { REVISION_SECTION } from '../../instance/administration/access-origins.js';
+import { REVISION_SECTION } from '../../instance/administration/acl-and-config-origins.js';
 import { TargetLink } from '../backup/restoring/target-link.js';
-import { findMasters, type Masters, type Source } from '../backup/taking/masters.js';
+import { findMasters, type Masters, type Source } from '../backup/taking/source-masters.js';
 import { isNode, type ServerState } from '../backup/taking/server-state.js';
-import type { Servers } from '../backup/taking/servers.js';
+import type { SourceConnections } from '../backup/taking/source-connections.js';
 import { NO_OWNER, ownersOf } from '../backup/slot-owners.js';
 import { unavailable } from './errors.js';
-import { takeInventory, type Inventory } from './source/inventory.js';
+import { takeInventory, type Inventory } from './source/server-inventory.js';
 import { countDatabases, keysIn, type ServerKeys } from './source/key-counts.js';
 import { enableSavedLogin, hasReadFence, SAVED_PREFIX } from './source/read-fence.js';
-import { sendToEach } from './source/server-calls.js';
-import { confinedPlatform, serversAtSentinels } from './source/topology.js';
+import { sendToEach } from './source/one-off-commands.js';
+import { confinedPlatform, serversAtSentinels } from './source/topology-detection.js';
 
 export class Shards {
   /** The masters in the order of their first slots, which a failover does not change. */
@@ -58,7 +58,7 @@ export interface SideHints {
 }
 
 export class MigrationSide {
-  readonly servers: Servers;
+  readonly servers: SourceConnections;
   /** Whether this side's masters had enough free memory to be read when this step began. */
   hadRoom = false;
 

@@ -3,13 +3,13 @@
  * `releasing` is the commit. From then on the source may have new writes, so a repetition copies again only with consent.
  */
 import { quoteBytes } from '../../base/resp/ascii.js';
-import { subjectOf } from '../../instance/administration/changes.js';
+import { subjectOf } from '../../instance/administration/config-changes.js';
 import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/migration-record.js';
 import { counted } from '../../base/text/format.js';
 import { rehearse, type FlushCommand } from './checking/rollback-dry-run.js';
 import { retrying, type MigrationContext } from './context.js';
-import { copyBack } from './copying/copy-back.js';
-import { formatDataset, readDataset } from './datasets.js';
+import { copyBack } from './copying/rollback-copy.js';
+import { formatDataset, readDataset } from './dataset-identities.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
 import {
   expectFenceable,
@@ -20,22 +20,22 @@ import {
   undoCutover,
   UNDOING,
   type FenceOptions,
-} from './fencing.js';
+} from './source-fencing.js';
 import { expectTwoSides, SourceIdentity } from './source-identity.js';
-import { Losses } from './losses.js';
+import { DataLossChecks } from './data-loss-checks.js';
 import type { Shards } from './migration-side.js';
-import { Census } from './source/census.js';
-import { fenceCommands, hasMigrationFence, isFenced } from './source/fence.js';
-import { FunctionTransfer } from './source/functions.js';
-import type { Inventory } from './source/inventory.js';
-import { SourceSnapshots } from './source/snapshots.js';
-import { UserRollback } from './source/user-rollback.js';
+import { IndependentKeyCount } from './source/independent-key-count.js';
+import { fenceCommands, hasMigrationFence, isFenced } from './source/write-fence.js';
+import { FunctionLibraryTransfer } from './source/function-library-transfer.js';
+import type { Inventory } from './source/server-inventory.js';
+import { SnapshotRefresh } from './source/snapshot-refresh.js';
+import { AclUserRollback } from './source/acl-user-rollback.js';
 import { writeCounters } from './source/write-counters.js';
-import { copiedSubjects } from './target/access-copy.js';
-import { isSeparated } from './target/ownership.js';
-import { TargetState } from './target/state.js';
+import { copiedSubjects } from './target/acl-and-config-copy.js';
+import { isSeparated } from './target/clone-detection.js';
+import { TargetMigrationState } from './target/target-migration-state.js';
 import { verify } from './verify.js';
-import { expectEqual } from './verifying/differences.js';
+import { expectEqual } from './verifying/difference-messages.js';
 
 const REPLACE = "To replace the source's data, and lose what only it has, add --replace-source.";
 
@@ -70,7 +70,7 @@ export class Rollback {
 
   async run(): Promise<RollbackOutcome> {
     const { context, options } = this;
-    const state = await retrying(context, () => TargetState.read(context.target));
+    const state = await retrying(context, () => TargetMigrationState.read(context.target));
     const inventory = await retrying(context, () => context.source.inventory());
     const { phase, operation } = state.first;
     await retrying(context, () => this.expectRecordedSource(state, inventory));
@@ -106,7 +106,7 @@ export class Rollback {
   }
 
   /** Refuses unless the target has a migration from this source. */
-  async expectRecordedSource(state: TargetState, inventory: Inventory): Promise<void> {
+  async expectRecordedSource(state: TargetMigrationState, inventory: Inventory): Promise<void> {
     const { source, target } = this.context;
     const shards = await source.shards();
     expectTwoSides(shards, state.shards);
@@ -122,19 +122,22 @@ export class Rollback {
     );
   }
 
-  private async lossOfSource(state: TargetState, inventory: Inventory): Promise<string | null> {
-    return await new Losses(this.context, state).ofSource(await this.context.source.shards(), inventory);
+  private async lossOfSource(state: TargetMigrationState, inventory: Inventory): Promise<string | null> {
+    return await new DataLossChecks(this.context, state).ofSource(
+      await this.context.source.shards(),
+      inventory,
+    );
   }
 
   private usesFence({ servers }: Inventory): boolean {
     return !this.options.areWritersStopped || servers.some(isFenced);
   }
 
-  private async promptOperator(state: TargetState, inventory: Inventory): Promise<void> {
+  private async promptOperator(state: TargetMigrationState, inventory: Inventory): Promise<void> {
     const { context } = this;
     const { source, target } = context;
     const keys = await retrying(context, async () => source.keyCount(await source.shards()));
-    const users = await retrying(context, () => UserRollback.plan(context, state, inventory));
+    const users = await retrying(context, () => AclUserRollback.plan(context, state, inventory));
     for (const name of users.missing)
       context.onEvent({
         event: 'warning',
@@ -158,7 +161,7 @@ export class Rollback {
   private async copyAndCommit(before: MigrationRecord, { counters, flush }: Rehearsal): Promise<void> {
     const { context, options, operation } = this;
     const { source, target } = context;
-    const state = await TargetState.read(target);
+    const state = await TargetMigrationState.read(target);
     const { phase, refilled } = state.first;
     const isRefill = before.phase === 'releasing' && state.first.operation === before.operation;
     if ((phase === 'releasing' && !(isRefill && refilled === before.refilled)) || phase === 'rolled-back')
@@ -171,7 +174,7 @@ export class Rollback {
       throw new MigrationError('CONFLICT', 'Another cutover or rollback has intervened.');
     if (state.shards.openSlot !== null)
       refuse(`In the target ${state.shards.openSlot}. Let the move finish.`);
-    const { inventory } = await Census.take(context);
+    const { inventory } = await IndependentKeyCount.take(context);
     const usesFence = this.usesFence(inventory);
     expectNoForeignFence(inventory, state.first);
     if (usesFence) {
@@ -214,14 +217,14 @@ export class Rollback {
     );
     // Read the identity before the snapshots are renewed, so that a restart from them contains it.
     const filled = formatDataset(await readDataset(source, shards));
-    await (await SourceSnapshots.of(context, inventory)).renew();
+    await (await SnapshotRefresh.of(context, inventory)).renew();
     if (runsOf(await source.shards()) !== runsOf(shards)) unavailable('a master of the source has changed');
     await state.update(0, { phase: 'releasing', refilled: filled });
   }
 
-  private async returnUsers(state: TargetState): Promise<void> {
+  private async returnUsers(state: TargetMigrationState): Promise<void> {
     const { context } = this;
-    const users = await UserRollback.plan(context, state, await context.source.inventory());
+    const users = await AclUserRollback.plan(context, state, await context.source.inventory());
     await users.apply();
     const subjects = new Set([
       ...copiedSubjects(state.first),
@@ -234,7 +237,7 @@ export class Rollback {
   private async reopenTarget(): Promise<string> {
     const repeat = 'Run the rollback again, or cancel it with `vedette migrate cutover`.';
     try {
-      const state = await TargetState.read(this.context.target);
+      const state = await TargetMigrationState.read(this.context.target);
       if (state.first.phase !== 'exporting' || state.first.operation !== this.operation) return repeat;
       const { servers } = await this.context.source.inventory();
       if (!this.options.areWritersStopped && !servers.every(isFenced)) return repeat;
@@ -247,25 +250,25 @@ export class Rollback {
   }
 
   /** Describes what a restart or a failover of the source has lost since the data were copied back; null if nothing. */
-  async lossSinceCopy(state: TargetState): Promise<string | null> {
-    return await new Losses(this.context, state).ofTarget(await this.context.source.shards());
+  async lossSinceCopy(state: TargetMigrationState): Promise<string | null> {
+    return await new DataLossChecks(this.context, state).ofTarget(await this.context.source.shards());
   }
 
   private async release(): Promise<void> {
     const { context } = this;
-    const state = await TargetState.read(context.target);
+    const state = await TargetMigrationState.read(context.target);
     if (state.first.phase !== 'releasing') return;
     const inventory = await context.source.inventory();
     const loss = await this.lossSinceCopy(state);
     if (loss !== null && isClosed(inventory)) refuse(`${loss} To copy them again, add --replace-source.`);
-    const functions = await FunctionTransfer.plan(context);
+    const functions = await FunctionLibraryTransfer.plan(context);
     // A closed target still accepts changes of its users.
     await this.returnUsers(state);
     await removeFence(context, state);
     // A script cannot load functions, so they have to wait until the fence is gone.
     const error = await functions.apply();
     if (functions.isNeeded)
-      await (await SourceSnapshots.of(context, await context.source.inventory())).renew();
+      await (await SnapshotRefresh.of(context, await context.source.inventory())).renew();
     await state.forEachShardInOrder((shard) => state.update(shard, { phase: 'rolled-back' }));
     if (loss !== null)
       throw new MigrationError(
@@ -281,7 +284,7 @@ export class Rollback {
 }
 
 function isClosed(inventory: Inventory): boolean {
-  return new Census(inventory).masters.every(isFenced);
+  return new IndependentKeyCount(inventory).masters.every(isFenced);
 }
 
 function runsOf({ masters }: Shards): string {

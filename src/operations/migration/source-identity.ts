@@ -1,6 +1,6 @@
 /**
  * The target records which servers its source has. Every step compares that with the servers behind `--from` before it acts. Whether those
- * still have the data is checked separately (losses.ts).
+ * still have the data is checked separately (data-loss-checks.ts).
  */
 import * as v from 'valibot';
 import { parseJson } from '../../base/platform/json-schemas.js';
@@ -8,16 +8,16 @@ import { formatAddress, sameAddress, type HostAndPort } from '../../client/addre
 import type { MigrationRecord } from '../../instance/migration/migration-record.js';
 import { isSameGroup } from '../../replication/dataset/dataset-comparison.js';
 import { identityInInfo } from '../../replication/dataset/info-fields.js';
-import { successesOf } from '../backup/taking/masters.js';
+import { successesOf } from '../backup/taking/source-masters.js';
 import { readServer, UNKNOWN_REPLID } from '../backup/taking/server-state.js';
-import { parseDataset } from './datasets.js';
+import { parseDataset } from './dataset-identities.js';
 import { refuse } from './errors.js';
 import type { Shards, MigrationSide } from './migration-side.js';
-import { formerIn, hasMigrationFence } from './source/fence.js';
-import type { Inventory } from './source/inventory.js';
-import { parsePosition } from './target/positions.js';
-import { formatTopology, parseTopology } from './source/topology.js';
-import type { TargetState } from './target/state.js';
+import { formerIn, hasMigrationFence } from './source/write-fence.js';
+import type { Inventory } from './source/server-inventory.js';
+import { parsePosition } from './target/replication-offsets.js';
+import { formatTopology, parseTopology } from './source/topology-detection.js';
+import type { TargetMigrationState } from './target/target-migration-state.js';
 
 const addresses = v.array(v.object({ host: v.string(), port: v.number() }));
 const identityShape = v.object({
@@ -36,7 +36,7 @@ export function recordedAddresses(record: MigrationRecord): HostAndPort[] {
 export class SourceIdentity {
   constructor(
     private readonly source: MigrationSide,
-    private readonly state: TargetState,
+    private readonly state: TargetMigrationState,
   ) {}
 
   /** @throws MigrationError unless the side is the recorded source */

@@ -1,9 +1,9 @@
 /** The step `unfence`: opens a source whose target is lost, so that no rollback can do it. */
 import { retrying, type MigrationContext } from './context.js';
-import { unfence } from './fencing.js';
+import { unfence } from './source-fencing.js';
 import type { Confirm } from './rollback.js';
-import { isFenced } from './source/fence.js';
-import { describeProblems } from './source/inventory.js';
+import { isFenced } from './source/write-fence.js';
+import { describeProblems } from './source/server-inventory.js';
 import { hasReadFence } from './source/read-fence.js';
 
 /** Resolves to the servers that had a fence. */

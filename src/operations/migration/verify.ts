@@ -6,15 +6,15 @@ import { delay } from '../../base/platform/delay.js';
 import { retrying, type MigrationContext } from './context.js';
 import { unavailable } from './errors.js';
 import { expectTwoSides, SourceIdentity } from './source-identity.js';
-import { Census } from './source/census.js';
-import { expectRoomToRead } from './source/eviction-watch.js';
-import { describeProblems } from './source/inventory.js';
+import { IndependentKeyCount } from './source/independent-key-count.js';
+import { expectRoomToRead } from './source/eviction-guard.js';
+import { describeProblems } from './source/server-inventory.js';
 import { KeyReader, mergedLibraries } from './source/key-reading.js';
 import type { DumpedKey } from './source/value-reader.js';
-import { catchUp } from './target/catch-up.js';
-import { TargetState } from './target/state.js';
-import { differenceOf, type DifferenceKind } from './verifying/comparison.js';
-import { CountCheck } from './verifying/counts.js';
+import { catchUp } from './target/replication-catch-up.js';
+import { TargetMigrationState } from './target/target-migration-state.js';
+import { differenceOf, type DifferenceKind } from './verifying/value-comparison.js';
+import { KeyCountCheck } from './verifying/key-count-check.js';
 
 const RECHECKS = 6;
 const RECHECK_PAUSE_MS = 5;
@@ -45,10 +45,10 @@ export interface Verification {
 export function verify(context: MigrationContext): Promise<Verification> {
   return retrying(context, async () => {
     const { source, target, onEvent } = context;
-    const [state, shards] = await Promise.all([TargetState.read(target), source.shards()]);
+    const [state, shards] = await Promise.all([TargetMigrationState.read(target), source.shards()]);
     // A rollback has just filled the source, and the target keeps all data.
     if (state.first.phase !== 'exporting') await expectRoomToRead(source);
-    const census = await Census.take(context);
+    const census = await IndependentKeyCount.take(context);
     expectTwoSides(shards, state.shards);
     if (state.first.phase === undefined) onEvent({ event: 'warning', text: 'The target has no migration.' });
     else await new SourceIdentity(source, state).expect(shards, census.inventory);
@@ -71,7 +71,7 @@ export function verifyKeys(context: MigrationContext, names: readonly KeyName[])
 function withVerifier(
   context: MigrationContext,
   compare: (verifier: Verifier) => Promise<void>,
-  census?: Census,
+  census?: IndependentKeyCount,
 ): Promise<Verification> {
   return KeyReader.with(
     context.source,
@@ -97,14 +97,14 @@ class Verifier {
   ) {}
 
   async run(compare: (verifier: Verifier) => Promise<void>): Promise<Verification> {
-    const { first } = await TargetState.read(this.context.target);
+    const { first } = await TargetMigrationState.read(this.context.target);
     this.isFollowed = first.phase === 'importing' && first.scanned === undefined;
     this.mayExpireLater =
       this.source.streamsRelativeExpiry && first.scanned === undefined && first.phase !== 'exporting';
     await this.awaitTarget();
     await compare(this);
     for (const text of await this.source.evictionWarnings()) this.context.onEvent({ event: 'warning', text });
-    if ((await TargetState.read(this.context.target)).first.copy !== first.copy)
+    if ((await TargetMigrationState.read(this.context.target)).first.copy !== first.copy)
       unavailable('a new full copy has begun');
     return this.result;
   }
@@ -114,15 +114,15 @@ class Verifier {
     await this.recheck();
   }
 
-  async compareSides(census: Census): Promise<void> {
+  async compareSides(census: IndependentKeyCount): Promise<void> {
     const { context, result } = this;
     await this.compareAll();
     await this.recheck();
     // A scan misses a key that moves from a master that comes later to one that came earlier.
-    if (!(await Census.take(context)).isSameAs(census))
+    if (!(await IndependentKeyCount.take(context)).isSameAs(census))
       unavailable('the source has changed during the verification');
     if (result.differenceCount > 0) return;
-    await new CountCheck(context, census, this.isFollowed).expectNoShortfall(() => this.awaitTarget());
+    await new KeyCountCheck(context, census, this.isFollowed).expectNoShortfall(() => this.awaitTarget());
   }
 
   private async compareAll(): Promise<void> {

@@ -1,13 +1,13 @@
 /** A client's connection to the proxy, with its commands and its output. A subclass routes the commands to a group or a cluster. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import type { StalledCommand } from '../../failover/stalled-command.js';
+import type { StalledCommand } from '../../failover/stalled-command-file.js';
 import type { Connection, ConnectionHandler, Timer } from '../../base/platform/platform.js';
-import { MIN_CLIENT_TIMEOUT_MS } from '../../base/resp/client-timeout.js';
+import { MIN_CLIENT_TIMEOUT_MS } from '../../base/resp/client-timeout-detection.js';
 import { Kind } from '../commands/kinds.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
 import { REPLY_MISMATCH } from '../proxy-replies.js';
-import { PacedInput, type InputOwner } from '../paced-input.js';
+import { InputThrottle, type InputOwner } from '../input-throttle.js';
 import { CommandQueue } from '../state/command-queue.js';
 import { LatencyTimer } from '../latencies.js';
 
@@ -50,7 +50,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   protected isPaused = false;
   /** The bytes of replies that the client has not read, as counted in the proxy's memory. */
   protected unreadBytes = 0;
-  private readonly input: PacedInput;
+  private readonly input: InputThrottle;
   private linger: Timer | null = null;
 
   constructor(
@@ -65,7 +65,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     this.queue = new CommandQueue(context.memory, context.knobs.proxyLastQueuePosition);
     this.output = new Output(connection, context.memory);
     this.latencyTimer = new LatencyTimer(context.platform.clock, context.latencies, this.queue);
-    this.input = new PacedInput(context.clientInputs, connection, this);
+    this.input = new InputThrottle(context.clientInputs, connection, this);
     connection.handler = this;
     connection.setKeepAlive(KEEP_ALIVE_SECONDS);
   }

@@ -5,22 +5,22 @@
  * server while the client does not read its replies, nor from a client while the server does not accept its commands.
  */
 import type { HostAndPort } from '../../client/address.js';
-import type { StalledCommand } from '../../failover/stalled-command.js';
+import type { StalledCommand } from '../../failover/stalled-command-file.js';
 import type { Connection } from '../../base/platform/platform.js';
 import { Kind, kindWithoutArguments } from '../commands/kinds.js';
-import { RefusalClassifier } from '../commands/refusals.js';
+import { RefusalClassifier } from '../commands/retryable-errors.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { AcknowledgedWrites } from '../in-flight/acknowledged-writes.js';
 import type { ActiveLink } from '../links/active-link.js';
 import { Upstream, type UpstreamOwner } from '../links/upstream.js';
-import { MessagePosition } from '../messages/message-position.js';
+import { PubSubBacklogPosition } from '../messages/pubsub-backlog-position.js';
 import { errorReply, READ_ONLY_PORT } from '../proxy-replies.js';
 import type { Route } from '../servers/route.js';
 import { ClientReplies } from '../state/client-replies.js';
 import { ConnectionState } from '../state/connection-state.js';
 import { isOverLimit, type ClientContext } from '../state/client-context.js';
 import { StateRecorder } from '../state/state-recorder.js';
-import { TrackingPeer } from '../state/tracking.js';
+import { TrackingPeer } from '../state/client-tracking.js';
 import { AcceptedClient } from './accepted-client.js';
 
 /** The memory limit for the queue entries of commands whose bytes were already freed: about seven million commands. */
@@ -51,7 +51,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     const { queue, name } = this;
     const state = new ConnectionState();
     // Only the master port tracks a message position, because a replica delivers messages that a failover may undo.
-    if (!route.isReadOnly) state.messagePosition = new MessagePosition();
+    if (!route.isReadOnly) state.messagePosition = new PubSubBacklogPosition();
     const peer = new TrackingPeer(context.clientsById, state, {
       push: (message) => replies.push(message),
       onReceiverLost: () => {

@@ -5,28 +5,28 @@
  * Every event ends with {@link ClusterClient.advance}, which sends what can be sent and applies back-pressure.
  */
 import type { HostAndPort } from '../../client/address.js';
-import type { StalledCommand } from '../../failover/stalled-command.js';
+import type { StalledCommand } from '../../failover/stalled-command-file.js';
 import type { Connection } from '../../base/platform/platform.js';
 import { AcceptedClient } from '../clients/accepted-client.js';
 import { endsTransaction, Kind } from '../commands/kinds.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { ReplyType } from '../framing/reply-scanner.js';
 import { errorReply } from '../proxy-replies.js';
-import type { RoutingContext } from './commands/job.js';
+import type { RoutingContext } from './commands/multi-step-command.js';
 import { withHint } from './commands/replies.js';
-import type { Lane, LaneOwner } from './lanes/lane.js';
-import { Lanes } from './lanes/lanes.js';
+import type { ShardConnection, LaneOwner } from './lanes/shard-connection.js';
+import { ShardConnections } from './lanes/shard-connections.js';
 import type { ShardMap } from './map/shard-map.js';
 import { Dispatcher } from './order/dispatcher.js';
 import type { Part } from './order/command-part.js';
 import type { Redirection } from './order/redirections.js';
 import { ReplyOrder } from './order/reply-order.js';
 import { Router } from './router.js';
-import type { VisibleIds } from './visible-ids.js';
+import type { ClientIdMapping } from './client-id-mapping.js';
 
 export class ClusterClient extends AcceptedClient implements LaneOwner, RoutingContext {
   readonly id: number;
-  readonly lanes: Lanes;
+  readonly lanes: ShardConnections;
   readonly replies: ReplyOrder;
   readonly dispatcher: Dispatcher;
 
@@ -43,7 +43,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, RoutingC
   constructor(
     context: ProxyContext,
     readonly map: ShardMap,
-    readonly ids: VisibleIds,
+    readonly ids: ClientIdMapping,
     connection: Connection,
     readonly needsProtection: boolean,
     onGone: (client: AcceptedClient) => void,
@@ -51,7 +51,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, RoutingC
     super(context, connection, onGone);
     const { queue } = this;
     this.replies = new ReplyOrder(queue, this.output, context, this);
-    this.lanes = new Lanes(this, (lane) => this.router.onLaneClosed(lane));
+    this.lanes = new ShardConnections(this, (lane) => this.router.onLaneClosed(lane));
     this.id = ids.add(this.lanes);
     this.dispatcher = new Dispatcher(context, map, queue, this.lanes, this.replies, this.id, () =>
       this.advance(),
@@ -155,18 +155,18 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, RoutingC
     else this.replies.reply(part.number, withHint(bytes.subarray(start, end)));
   }
 
-  onSubrequestDone(part: Part, lane: Lane, replies: readonly Buffer[]): void {
+  onSubrequestDone(part: Part, lane: ShardConnection, replies: readonly Buffer[]): void {
     this.mayHaveWork = true;
     this.dispatcher.onReplied();
     part.subrequest?.onReplies(replies, lane);
   }
 
-  onRedirected(part: Part, lane: Lane, redirection: Redirection): void {
+  onRedirected(part: Part, lane: ShardConnection, redirection: Redirection): void {
     this.mayHaveWork = true;
     this.dispatcher.onRedirected(part, lane, redirection);
   }
 
-  onMessage(lane: Lane, bytes: Buffer): void {
+  onMessage(lane: ShardConnection, bytes: Buffer): void {
     this.mayHaveWork = true;
     this.router.pushes.onMessage(lane, bytes);
   }
@@ -175,21 +175,21 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, RoutingC
     this.router.pushes.needsRepair = true;
   }
 
-  onShardFull(lane: Lane, error: Buffer): void {
+  onShardFull(lane: ShardConnection, error: Buffer): void {
     this.mayHaveWork = true;
     if (!this.dispatcher.leavesFullShard(lane)) this.close(error);
   }
 
-  reroutes(part: Part, lane: Lane): boolean {
+  reroutes(part: Part, lane: ShardConnection): boolean {
     this.mayHaveWork = true;
     return this.dispatcher.reroutes(part, lane);
   }
 
-  wake(lane: Lane): void {
+  wake(lane: ShardConnection): void {
     this.lanes.wake(lane);
   }
 
-  isLatest(lane: Lane): boolean {
+  isLatest(lane: ShardConnection): boolean {
     return this.lanes.latest === lane;
   }
 

@@ -4,14 +4,14 @@
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
 import { replyModeIn, type ReplyMode } from '../commands/reply-mode.js';
-import { streamEndsIn } from '../commands/stream-ends.js';
+import { streamEndsIn } from '../commands/xread-special-ids.js';
 import { textOfArgument, rawArgumentsOf, type Argument } from '../framing/command-scanner.js';
 import { encodeReply, errorReply, NO_REPLY, OK, RESERVED_COMMAND } from '../proxy-replies.js';
 import type { CommandQueue } from '../state/command-queue.js';
-import { ALL_SHARDS, type Handler } from './commands/all-shards.js';
-import { CONNECTIONS } from './commands/connections.js';
+import { ALL_SHARDS, type Handler } from './commands/broadcast-commands.js';
+import { CONNECTIONS } from './commands/client-id-commands.js';
 import { changeIdentity, changeTracking } from './commands/connection-settings.js';
-import { Job, NO_COMMAND, type RoutingContext } from './commands/job.js';
+import { MultiStepCommand, NO_COMMAND, type RoutingContext } from './commands/multi-step-command.js';
 import {
   isScript,
   NO_SLOT,
@@ -19,15 +19,15 @@ import {
   routedArgumentCount,
   slotOf,
   slotOfPlainCommand,
-} from './commands/keys.js';
+} from './commands/command-slot.js';
 import { PushForwarder } from './commands/push-forwarder.js';
 import { aggregate, bulk, needsOneNode, NO_CLUSTER, notInTransaction } from './commands/replies.js';
 import { scan } from './commands/scan.js';
 import { validateScript } from './commands/script-validation.js';
-import { sendSplit } from './commands/splitting.js';
-import { readFromEnds } from './commands/stream-ends.js';
+import { sendSplit } from './commands/multi-key-splitting.js';
+import { readFromEnds } from './commands/xread-id-resolution.js';
 import { Transactions } from './commands/transactions.js';
-import type { Lane } from './lanes/lane.js';
+import type { ShardConnection } from './lanes/shard-connection.js';
 import { ANY_SHARD, ConcurrencyClass, MESSAGE_SHARD, Part } from './order/command-part.js';
 
 const CONTAINERS: ReadonlySet<string> = new Set(
@@ -100,7 +100,7 @@ export class Router {
     if (!this.hasJob && dispatcher.isFlowing && lanes.all.length > 1) this.closeUnused([]);
   }
 
-  onLaneClosed(lane: Lane): void {
+  onLaneClosed(lane: ShardConnection): void {
     this.transactions.onLaneClosed(lane);
     this.pushes.onLaneClosed(lane);
   }
@@ -233,11 +233,11 @@ export class Router {
       this.updateState();
       this.closeUnused(lanesBefore);
     };
-    handler(new Job(this.routing, number, args, kind, onEnd));
+    handler(new MultiStepCommand(this.routing, number, args, kind, onEnd));
   }
 
   /** A command for all shards must not leave the client with a connection to each. */
-  private closeUnused(lanesBefore: readonly Lane[]): void {
+  private closeUnused(lanesBefore: readonly ShardConnection[]): void {
     const { lanes } = this.routing;
     for (const lane of lanes.all) {
       const isNeeded = lane.isUsed || lane.lossCountAtWrite !== null || this.pushes.needs(lane);
@@ -308,7 +308,7 @@ export class Router {
   }
 
   /** Handles RESET by closing the lanes, because new lanes start without any connection state. */
-  private reset(job: Job): void {
+  private reset(job: MultiStepCommand): void {
     const { transactions, pushes } = this;
     const { lanes } = this.routing;
     transactions.replyQueued();

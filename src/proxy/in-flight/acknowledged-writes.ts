@@ -3,16 +3,16 @@
  * session, durable mode or its replication history proves that it has them too. Otherwise the client is disconnected, as a direct one would
  * be, so one connection never sees its own write undone.
  */
-import type { ServerIncarnation, WatchedServer } from '../servers/watched-server.js';
+import type { ServerIncarnation, MonitoredServer } from '../servers/monitored-server.js';
 
 interface Master {
-  readonly server: WatchedServer;
+  readonly server: MonitoredServer;
   readonly incarnation: ServerIncarnation;
 }
 
 export class AcknowledgedWrites {
   /** The server that has the client's writes; null without writes. */
-  private server: WatchedServer | null = null;
+  private server: MonitoredServer | null = null;
   private incarnation: ServerIncarnation | null = null;
   /** The number of the server's last periodic check before the reply to the last write. */
   private check = 0;
@@ -39,7 +39,7 @@ export class AcknowledgedWrites {
   }
 
   /** Whether this master still has to prove that it has the client's writes. */
-  areInDoubtAt(server: WatchedServer, incarnation = server.incarnation): boolean {
+  areInDoubtAt(server: MonitoredServer, incarnation = server.incarnation): boolean {
     return (
       this.server !== null && incarnation !== this.incarnation && !(this.server.isDurable && server.isDurable)
     );

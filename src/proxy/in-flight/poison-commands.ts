@@ -2,7 +2,7 @@
  * Finds the command that may have stalled or killed a server, so that the next server is spared. Pure.
  *
  * A command that was merely in flight is never blamed at a Vedette server, which names the one that runs
- * (engine/server/dispatch/stall-watch.ts). Other servers do not. There a command that may be slow is blamed for the second loss.
+ * (engine/server/dispatch/running-command-reporter.ts). Other servers do not. There a command that may be slow is blamed for the second loss.
  */
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { argumentsOf } from '../framing/command-scanner.js';

@@ -6,9 +6,9 @@
  *
  * A half-closed client still gets the replies to the commands that have run.
  */
-import { refusalOf } from '../commands/refusals.js';
+import { refusalOf } from '../commands/retryable-errors.js';
 import type { ActiveLink } from '../links/active-link.js';
-import type { ServerIncarnation } from '../servers/watched-server.js';
+import type { ServerIncarnation } from '../servers/monitored-server.js';
 import type { CommandQueue } from '../state/command-queue.js';
 
 export class StrandedCommands {

@@ -1,14 +1,14 @@
 /** One link of a client to a server, with the components that live and end with it. Nothing here refers to another link of the client. */
 import { sameAddress, type HostAndPort } from '../../client/address.js';
-import type { StalledCommand } from '../../failover/stalled-command.js';
+import type { StalledCommand } from '../../failover/stalled-command-file.js';
 import { Kind } from '../commands/kinds.js';
 import { blameFor } from '../in-flight/poison-commands.js';
-import type { LostLink } from '../in-flight/settle-in-flight.js';
-import type { WatchedServer } from '../servers/watched-server.js';
+import type { LostLink } from '../in-flight/resolve-after-disconnect.js';
+import type { MonitoredServer } from '../servers/monitored-server.js';
 import type { ProxySession } from '../sessions/proxy-session.js';
 import { isListening, type ClientContext } from '../state/client-context.js';
-import { inspectorOf, type LinkInspector } from './link-inspector.js';
-import { LinkWatch } from './link-watch.js';
+import { inspectorOf, type LinkStatusQuery } from './link-status-query.js';
+import { LinkLivenessMonitor } from './link-liveness-monitor.js';
 import { ReplyRouter, type RouterEvents } from './reply-router.js';
 import { CommandSender, type SenderEvents } from './command-sender.js';
 import { ServerLink, type LinkOwner } from './server-link.js';
@@ -19,14 +19,14 @@ export type ActiveLinkOwner = LinkOwner & SenderEvents & Omit<RouterEvents, 'tra
 export class ActiveLink {
   readonly link: ServerLink<ReplyRouter>;
   readonly sender: CommandSender;
-  readonly inspector: LinkInspector;
-  readonly watch: LinkWatch;
+  readonly inspector: LinkStatusQuery;
+  readonly watch: LinkLivenessMonitor;
   private hasCheckedLogin = false;
 
   constructor(
     private readonly clientContext: ClientContext,
     private readonly session: ProxySession,
-    server: WatchedServer,
+    server: MonitoredServer,
     owner: ActiveLinkOwner,
   ) {
     const { context } = clientContext;
@@ -45,7 +45,7 @@ export class ActiveLink {
     this.sender = new CommandSender(clientContext, this.link, session, owner);
     this.inspector = inspectorOf(context, server);
     this.inspector.refresh();
-    this.watch = new LinkWatch(this.link, this.inspector, () => {
+    this.watch = new LinkLivenessMonitor(this.link, this.inspector, () => {
       context.log.notice(`The link of the client ${clientContext.name} to ${server.name} is dead`);
       // Interrupt a blocked pop, because the server may not notice the close, and would give the next element to this link.
       if (this.sender.blockedKind === Kind.BlockingWrite) this.interrupt();

@@ -1,12 +1,12 @@
 /** The commands whose arguments depend on the server that gets them. */
 import { encodeCommand } from '../../base/resp/command-writer.js';
-import { withServerCursor } from '../commands/cursors.js';
+import { withServerCursor } from '../commands/scan-cursors.js';
 import { Kind } from '../commands/kinds.js';
 import { replyModeIn } from '../commands/reply-mode.js';
 import { markerFor, unsubscribedChannelOf } from '../commands/shard-unsubscribe.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import type { ClientContext } from '../state/client-context.js';
-import { withReceiverId, type LinkEndpoint } from '../state/tracking.js';
+import { withReceiverId, type LinkEndpoint } from '../state/client-tracking.js';
 
 const REPLY_ON = encodeCommand(['CLIENT', 'REPLY', 'ON']);
 

@@ -5,7 +5,7 @@
 import { isWord } from '../../base/resp/ascii.js';
 import { encodeCommand } from '../../base/resp/command-writer.js';
 import { PROXY_PING } from '../../base/resp/well-known-names.js';
-import { cursorTagOf } from '../commands/cursors.js';
+import { cursorTagOf } from '../commands/scan-cursors.js';
 import { changesConnection, Effect, effectOf, isBlocking, Kind } from '../commands/kinds.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { isErrorReply } from '../framing/reply-scanner.js';
@@ -20,7 +20,7 @@ import {
   TRANSACTION_FAILED,
   TRANSACTION_NOT_KEPT,
 } from '../proxy-replies.js';
-import type { WatchedServer } from '../servers/watched-server.js';
+import type { MonitoredServer } from '../servers/monitored-server.js';
 import type { ProxySession } from '../sessions/proxy-session.js';
 import { blockedCommandOf, type BlockedCommand } from '../state/blocked-command.js';
 import type { ClientContext } from '../state/client-context.js';
@@ -28,8 +28,8 @@ import { idInHello } from '../state/state-recorder.js';
 import type { ReplyHandler } from './link-writer.js';
 import { mustGuard, rewritten } from './command-rewriting.js';
 import type { ServerLink } from './server-link.js';
-import { requestStreamEnds } from './stream-end-query.js';
-import { UnrecordedWrites } from './unrecorded-writes.js';
+import { requestStreamEnds } from './xread-id-query.js';
+import { WritesWithoutSession } from './writes-without-session.js';
 
 const DISCARD = encodeCommand(['DISCARD']);
 const HELLO = encodeCommand(['HELLO']);
@@ -46,7 +46,7 @@ export interface SenderEvents {
    * Stops sending on this link.
    * @param next the server for the next link; null if the route may choose
    */
-  leave(next: WatchedServer | null): void;
+  leave(next: MonitoredServer | null): void;
   becomeTunnel(): void;
   abandon(reason: string): void;
 }
@@ -54,7 +54,7 @@ export interface SenderEvents {
 export class CommandSender {
   /** The state at the server after the commands that were sent. */
   isInTransaction = false;
-  readonly unrecordedWrites = new UnrecordedWrites();
+  readonly unrecordedWrites = new WritesWithoutSession();
   /** The transaction has a write that no session will count. */
   private queuesWrite = false;
   /** The number of the first write since the client's last WAIT, or of an earlier one; -1 before the first. */

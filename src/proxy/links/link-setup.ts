@@ -3,16 +3,16 @@
  * that the server has the client's writes, and restore the state of the connection. A step that has nothing to do takes no time.
  */
 import { PROXY_PING } from '../../base/resp/well-known-names.js';
-import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
+import { isLastingRefusal, refusalOf } from '../commands/retryable-errors.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
 import { resubscribe } from '../messages/resubscription.js';
 import { PROTECTED } from '../proxy-replies.js';
-import type { SessionReport } from '../in-flight/settle-in-flight.js';
-import type { WatchedServer } from '../servers/watched-server.js';
+import type { SessionReport } from '../in-flight/resolve-after-disconnect.js';
+import type { MonitoredServer } from '../servers/monitored-server.js';
 import type { ProxySession } from '../sessions/proxy-session.js';
 import { isListening, type ClientContext } from '../state/client-context.js';
 import { idInHello } from '../state/state-recorder.js';
-import { withReceiverId } from '../state/tracking.js';
+import { withReceiverId } from '../state/client-tracking.js';
 import type { ReplyHandler } from './link-writer.js';
 import { rewritten } from './command-rewriting.js';
 import type { ServerLink } from './server-link.js';
@@ -36,7 +36,7 @@ export interface SetupOwner {
    * Closes the link and retries.
    * @param next the server for the next link; null if the route may choose
    */
-  retryAt(next: WatchedServer | null, reason: string): void;
+  retryAt(next: MonitoredServer | null, reason: string): void;
   refuseClient(reply: Buffer): void;
   abandon(reason: string): void;
 }

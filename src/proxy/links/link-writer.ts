@@ -3,7 +3,7 @@
  * server without a sequence number and a receiver for its reply.
  */
 import { encodeCommand } from '../../base/resp/command-writer.js';
-import { integerLength, writeHeader, writeInteger, writeLineEnd } from '../../base/resp/number-bytes.js';
+import { integerLength, writeHeader, writeInteger, writeLineEnd } from '../../base/resp/in-buffer-numbers.js';
 import type { Output } from '../framing/output.js';
 import type { CommandQueue } from '../state/command-queue.js';
 import { CommandSequence, type InternalCommand } from './command-sequence.js';

@@ -8,7 +8,7 @@ import {
   isScriptCall,
   isUnconfirmed,
   refusalOf,
-} from '../commands/refusals.js';
+} from '../commands/retryable-errors.js';
 import { exceedsLimits } from '../context.js';
 import type { ReplyOutput } from '../framing/output.js';
 import { beginningOf, errorTextOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';

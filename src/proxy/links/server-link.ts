@@ -6,8 +6,8 @@ import { Output, type ReplyOutput } from '../framing/output.js';
 import { ReplyScanner, ReplyType } from '../framing/reply-scanner.js';
 import { INCOMPLETE, INVALID } from '../framing/scanner.js';
 import { KEEP_ALIVE_SECONDS } from '../servers/link-handshake.js';
-import type { ProxyLink } from '../servers/shared-link.js';
-import type { ServerIncarnation, WatchedServer } from '../servers/watched-server.js';
+import type { MultiplexedLink } from '../servers/multiplexed-link.js';
+import type { ServerIncarnation, MonitoredServer } from '../servers/monitored-server.js';
 import type { ClientContext } from '../state/client-context.js';
 import { LinkWriter } from './link-writer.js';
 import type { EndCause } from './link-diagnosis.js';
@@ -57,7 +57,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   receivedBytes = 0;
   readonly reader: Reader;
   /** The shared link that carries the connection; null for a socket. */
-  readonly carrier: ProxyLink | null;
+  readonly carrier: MultiplexedLink | null;
 
   private readonly context: ProxyContext;
   private readonly connection: Connection;
@@ -73,7 +73,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
 
   constructor(
     { context, name, queue }: ClientContext,
-    readonly server: WatchedServer,
+    readonly server: MonitoredServer,
     private readonly owner: LinkOwner,
     readerFor: (link: ServerLink) => Reader,
   ) {

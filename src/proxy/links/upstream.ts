@@ -13,7 +13,7 @@
  * case the client is disconnected too. Otherwise a new link follows after a backoff (`resting`).
  *
  * The new link logs in and sends SESSION RESUME (link-setup.ts). `settle` then gives each command in flight its stored reply, queues it to
- * be resent, or fails it with an unknown outcome (in-flight/dispositions.ts). Before the link carries new commands, the setup verifies that the
+ * be resent, or fails it with an unknown outcome (in-flight/resend-decisions.ts). Before the link carries new commands, the setup verifies that the
  * master has the client's acknowledged writes, and restores the state of the connection.
  */
 import type { Timer } from '../../base/platform/platform.js';
@@ -24,14 +24,14 @@ import {
   settleInFlight,
   type LostLink,
   type SessionReport,
-} from '../in-flight/settle-in-flight.js';
+} from '../in-flight/resolve-after-disconnect.js';
 import { StrandedCommands } from '../in-flight/stranded-commands.js';
 import { noMaster } from '../proxy-replies.js';
-import type { WatchedServer } from '../servers/watched-server.js';
+import type { MonitoredServer } from '../servers/monitored-server.js';
 import { ProxySession } from '../sessions/proxy-session.js';
 import { startBlockingTimeout } from '../state/blocked-command.js';
 import { hasCommands, isListening, isOverLimit, type ClientContext } from '../state/client-context.js';
-import { Drain } from './drain.js';
+import { ReplyDrain } from './reply-drain.js';
 import { DisconnectCheck } from './disconnect-check.js';
 import { ActiveLink, type ActiveLinkOwner } from './active-link.js';
 import { LinkSetup, type SetupOwner } from './link-setup.js';
@@ -48,7 +48,7 @@ type LinkState =
   | { readonly phase: 'preparing'; readonly activeLink: ActiveLink }
   | { readonly phase: 'ready'; readonly activeLink: ActiveLink }
   /** No new command is sent. A `leaving` link closes after its last reply; a `holding` one may become ready again. */
-  | { readonly phase: 'holding' | 'leaving'; readonly activeLink: ActiveLink; readonly drain: Drain }
+  | { readonly phase: 'holding' | 'leaving'; readonly activeLink: ActiveLink; readonly drain: ReplyDrain }
   /** Bytes are forwarded uninspected, and the client is closed with its link. */
   | { readonly phase: 'tunnel'; readonly activeLink: ActiveLink }
   | { readonly phase: 'closed'; readonly activeLink: null };
@@ -82,7 +82,7 @@ export class Upstream implements ActiveLinkOwner, SetupOwner {
   lost: LostLink | null = null;
   private stranded: StrandedCommands | null = null;
   /** The server for the next link, if the route permits it. */
-  private preferred: WatchedServer | null = null;
+  private preferred: MonitoredServer | null = null;
   /** Why the last link has ended. */
   private problem = '';
   private hasBeenReady = false;
@@ -320,12 +320,12 @@ export class Upstream implements ActiveLinkOwner, SetupOwner {
    * Stops sending on this link.
    * @param next the server for the next link; null if the route may choose
    */
-  leave(next: WatchedServer | null): void {
+  leave(next: MonitoredServer | null): void {
     this.preferred = next;
     this.applyVerdict('leave');
   }
 
-  retryAt(next: WatchedServer | null, reason: string): void {
+  retryAt(next: MonitoredServer | null, reason: string): void {
     this.preferred = next;
     this.dropLink(reason);
   }
@@ -464,7 +464,7 @@ export class Upstream implements ActiveLinkOwner, SetupOwner {
     this.onEnded('given up', reason);
   }
 
-  private onDisconnectChecked(server: WatchedServer, disconnectReason: string | null): void {
+  private onDisconnectChecked(server: MonitoredServer, disconnectReason: string | null): void {
     const { context, route, lane } = this.clientContext;
     if (disconnectReason !== null && lane?.survivesDisconnect(disconnectReason) !== true)
       return this.abandon(`${server.name} closed its connection: ${disconnectReason}`);
@@ -486,7 +486,7 @@ export class Upstream implements ActiveLinkOwner, SetupOwner {
       return this.enter({ phase: 'ready', activeLink });
     }
     if (verdict === 'hold' && state.phase === 'holding') return;
-    const drain = new Drain(this.clientContext, activeLink, verdict === 'leave', this.owner);
+    const drain = new ReplyDrain(this.clientContext, activeLink, verdict === 'leave', this.owner);
     this.enter({ phase: verdict === 'hold' ? 'holding' : 'leaving', activeLink, drain });
     drain.step();
   }

@@ -3,7 +3,7 @@ import type { ProxyContext } from '../context.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
 import type { ServerLink } from '../links/server-link.js';
 import type { ClientContext } from '../state/client-context.js';
-import { INVALIDATION_CHANNEL } from '../state/tracking.js';
+import { INVALIDATION_CHANNEL } from '../state/client-tracking.js';
 
 const GAP = 'NOMESSAGES ';
 

@@ -48,7 +48,7 @@ export class LeaderSearch {
 
   /**
    * @param onLeader called for each response of the leader, with the time of the request
-   * @param lateForMs as in `WatchedServer`
+   * @param lateForMs as in `MonitoredServer`
    */
   constructor(
     private readonly context: ProxyContext,

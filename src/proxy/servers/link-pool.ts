@@ -4,28 +4,28 @@
  */
 import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
-import { ProxyLink } from './shared-link.js';
-import type { ServerIncarnation, WatchedServer } from './watched-server.js';
+import { MultiplexedLink } from './multiplexed-link.js';
+import type { ServerIncarnation, MonitoredServer } from './monitored-server.js';
 
 export class LinkPool {
   /** For each server process, the shared link that carries new connections. */
-  private readonly newest = new WeakMap<ServerIncarnation, ProxyLink>();
-  private readonly links = new Set<ProxyLink>();
+  private readonly newest = new WeakMap<ServerIncarnation, MultiplexedLink>();
+  private readonly links = new Set<MultiplexedLink>();
 
   /** @param clientName the address that the server shows for this connection */
   connect(
     context: ProxyContext,
-    server: WatchedServer,
+    server: MonitoredServer,
     clientName: string,
     handler: ConnectionHandler,
-  ): { readonly connection: Connection; readonly carrier: ProxyLink | null } {
+  ): { readonly connection: Connection; readonly carrier: MultiplexedLink | null } {
     let link = this.newest.get(server.incarnation);
     if (!server.sharesLinks || link?.isRefused === true) {
       const connection = context.platform.network.connect(server.address, { writesDirectly: true }, handler);
       return { connection, carrier: null };
     }
     if (link?.acceptsConnections !== true) {
-      link = new ProxyLink(context, server);
+      link = new MultiplexedLink(context, server);
       this.newest.set(server.incarnation, link);
       this.links.add(link);
     }

@@ -20,7 +20,7 @@ import { FailoverNotices } from './failover-notices.js';
 import { LeaderSearch } from './leader-search.js';
 import type { RoleReport } from '../../client/role-report.js';
 import type { Route } from './route.js';
-import { WatchedServer, type ServerWatcher } from './watched-server.js';
+import { MonitoredServer, type ServerWatcher } from './monitored-server.js';
 
 const DISCOVERY_RETRY_MS = 100;
 /** A stock sentinel needs up to two seconds from the start of a failover to the promotion. */
@@ -40,7 +40,11 @@ const MAX_MEMBERS = 64;
 
 export interface MasterRouteOwner {
   onChange(): void;
-  onMasterReport(server: WatchedServer, report: RoleReport & { role: 'master' }, requestedAtMs: number): void;
+  onMasterReport(
+    server: MonitoredServer,
+    report: RoleReport & { role: 'master' },
+    requestedAtMs: number,
+  ): void;
 }
 
 interface Sentinels {
@@ -58,22 +62,22 @@ export class MasterRoute implements Route, ServerWatcher {
   private isPushed: boolean | null = null;
   private readonly search: LeaderSearch;
   private readonly toReachable: (announced: HostAndPort) => HostAndPort;
-  private server: WatchedServer | null = null;
+  private server: MonitoredServer | null = null;
   /** Whether a server has named {@link server}, and the sentinels have not yet. */
   private isFollowing = false;
   private usedAtMs = -Infinity;
   /** The latest masters of this group and the replicas that they have reported, by their reachable addresses. */
   private readonly members = new Set<string>();
   /** Servers that are watched without being used. */
-  private readonly standbyWatches = new Map<WatchedServer, Timer>();
+  private readonly standbyWatches = new Map<MonitoredServer, Timer>();
   /** The server that a sentinel has reported as promoted. It is connected while the discovery verifies it. */
-  private successor: WatchedServer | null = null;
+  private successor: MonitoredServer | null = null;
   /** When {@link server} first reported that it is a replica. */
   private replicaSinceMs: number | null = null;
   private promotionPoll: Timer | null = null;
   private hold: Timer | null = null;
   /** The last server that clients could use, and since when they cannot. */
-  private lastUsed: WatchedServer | null = null;
+  private lastUsed: MonitoredServer | null = null;
   private pausedAtMs: number | null = null;
   private lastVerdict: ReturnType<Route['verdictOn']> = 'leave';
 
@@ -162,11 +166,11 @@ export class MasterRoute implements Route, ServerWatcher {
     this.use(master, false);
   }
 
-  choose(): WatchedServer | null {
+  choose(): MonitoredServer | null {
     return this.isHolding ? null : this.verified();
   }
 
-  verdictOn(server: WatchedServer): 'use' | 'hold' | 'leave' {
+  verdictOn(server: MonitoredServer): 'use' | 'hold' | 'leave' {
     if (server !== this.server || server.report?.role === 'replica') return 'leave';
     return this.isHolding ? 'hold' : 'use';
   }
@@ -175,7 +179,7 @@ export class MasterRoute implements Route, ServerWatcher {
     return null;
   }
 
-  onReport(server: WatchedServer, report: RoleReport, requestedAtMs: number): void {
+  onReport(server: MonitoredServer, report: RoleReport, requestedAtMs: number): void {
     if (server !== this.server) return;
     if (report.role === 'master') {
       for (const replica of report.replicas) this.recordMember(this.toReachable(replica));
@@ -192,11 +196,11 @@ export class MasterRoute implements Route, ServerWatcher {
     this.update();
   }
 
-  doubts(server: WatchedServer): boolean {
+  doubts(server: MonitoredServer): boolean {
     return server === this.server && server.report?.role !== 'master';
   }
 
-  onDisconnected(server: WatchedServer): void {
+  onDisconnected(server: MonitoredServer): void {
     if (server !== this.server) return;
     this.returnToNamed(server);
     this.update();
@@ -248,7 +252,7 @@ export class MasterRoute implements Route, ServerWatcher {
    * Returns to the server that the sentinels named, because following the servers has led to no master. The discovery emits no event if its
    * master has stayed the same meanwhile.
    */
-  private returnToNamed(server: WatchedServer): void {
+  private returnToNamed(server: MonitoredServer): void {
     const { named } = this;
     const isLate =
       this.context.platform.clock.monotonicMs() - Math.max(this.usedAtMs, this.pausedAtMs ?? Infinity) >=
@@ -263,7 +267,7 @@ export class MasterRoute implements Route, ServerWatcher {
   }
 
   /** Two servers name each other as master during a switchover. So a server that was never seen as master is not left immediately. */
-  private mayBePromotedSoon(server: WatchedServer): boolean {
+  private mayBePromotedSoon(server: MonitoredServer): boolean {
     return (
       server !== this.lastUsed && this.replicaForMs() < (this.isFollowing ? SUCCESSION_MS : PROMOTION_MS)
     );
@@ -287,7 +291,7 @@ export class MasterRoute implements Route, ServerWatcher {
     return this.isFollowing || this.named !== undefined;
   }
 
-  private verified(): WatchedServer | null {
+  private verified(): MonitoredServer | null {
     return this.isNamed() && this.server?.report?.role === 'master' ? this.server : null;
   }
 
@@ -331,11 +335,11 @@ export class MasterRoute implements Route, ServerWatcher {
     this.owner.onChange();
   }
 
-  private watch(address: HostAndPort): WatchedServer {
-    return new WatchedServer(this.context, address, this.pollIntervalMs, this);
+  private watch(address: HostAndPort): MonitoredServer {
+    return new MonitoredServer(this.context, address, this.pollIntervalMs, this);
   }
 
-  private keepWatching(server: WatchedServer): void {
+  private keepWatching(server: MonitoredServer): void {
     const timer = this.context.platform.timers.after(STANDBY_WATCH_MS, () => {
       this.standbyWatches.delete(server);
       if (this.successor === server) this.successor = null;
@@ -353,7 +357,7 @@ export class MasterRoute implements Route, ServerWatcher {
     this.keepWatching(this.successor);
   }
 
-  private adoptSuccessor(address: HostAndPort): WatchedServer | null {
+  private adoptSuccessor(address: HostAndPort): MonitoredServer | null {
     const { successor } = this;
     if (successor?.hasAllScripts !== true || !sameAddress(successor.address, address)) return null;
     this.successor = null;
@@ -403,7 +407,7 @@ export class MasterRoute implements Route, ServerWatcher {
     log.notice(`Commands wait for a master. ${this.problem}`);
   }
 
-  private recordMaster(server: WatchedServer): void {
+  private recordMaster(server: MonitoredServer): void {
     const { platform, counters, log } = this.context;
     const pausedMs =
       this.pausedAtMs === null ? 0 : Math.round(platform.clock.monotonicMs() - this.pausedAtMs);

@@ -10,13 +10,13 @@ import type { ProxyContext } from '../context.js';
 import type { MasterRoute } from './master-route.js';
 import type { RoleReport } from '../../client/role-report.js';
 import type { Route } from './route.js';
-import { WatchedServer, type ServerWatcher } from './watched-server.js';
+import { MonitoredServer, type ServerWatcher } from './monitored-server.js';
 
 /** A replica that the master does not list any more is watched this long after it has become unfit. */
 const FORGET_MS = 5000;
 
 interface Replica {
-  readonly server: WatchedServer;
+  readonly server: MonitoredServer;
   /** Whether the master's last report lists this replica. Otherwise its offset may belong to another history. */
   isListed: boolean;
   /** The replica has all data that the master had at this time. */
@@ -27,7 +27,7 @@ interface Replica {
 export class ReplicaRoute implements Route, ServerWatcher {
   readonly isReadOnly = true;
   private readonly replicas = new Map<string, Replica>();
-  private fit: readonly WatchedServer[] = [];
+  private fit: readonly MonitoredServer[] = [];
   private turn = 0;
   /** The offsets of the current master within the lag limit, oldest first. */
   private samples: { readonly atMs: number; readonly offset: number }[] = [];
@@ -58,21 +58,21 @@ export class ReplicaRoute implements Route, ServerWatcher {
     for (const { server } of this.replicas.values()) server.close();
   }
 
-  choose(): WatchedServer | null {
+  choose(): MonitoredServer | null {
     return this.fit.length === 0 ? this.masterRoute.choose() : this.fit[this.turn++ % this.fit.length];
   }
 
-  verdictOn(server: WatchedServer): 'use' | 'hold' | 'leave' {
+  verdictOn(server: MonitoredServer): 'use' | 'hold' | 'leave' {
     if (this.fit.length === 0) return this.masterRoute.verdictOn(server);
     return this.fit.includes(server) ? 'use' : 'leave';
   }
 
-  serverOfCursor(tag: number): WatchedServer | null {
+  serverOfCursor(tag: number): MonitoredServer | null {
     return this.fit.find(({ incarnation }) => incarnation.cursorTag === tag) ?? null;
   }
 
   onMasterReport(
-    master: WatchedServer,
+    master: MonitoredServer,
     report: RoleReport & { role: 'master' },
     requestedAtMs: number,
   ): void {
@@ -92,7 +92,7 @@ export class ReplicaRoute implements Route, ServerWatcher {
         this.replicaAt(this.toReachable(announced)).isListed = true;
   }
 
-  onReport(server: WatchedServer, report: RoleReport): void {
+  onReport(server: MonitoredServer, report: RoleReport): void {
     const replica = this.replicas.get(server.name);
     if (replica?.isListed === true && report.role === 'replica') {
       const reached = this.samples.findLast(({ offset }) => offset <= report.offset);
@@ -108,7 +108,7 @@ export class ReplicaRoute implements Route, ServerWatcher {
   private replicaAt(address: HostAndPort): Replica {
     const name = formatAddress(address);
     const replica = this.replicas.get(name) ?? {
-      server: new WatchedServer(this.context, address, this.pollIntervalMs, this),
+      server: new MonitoredServer(this.context, address, this.pollIntervalMs, this),
       isListed: true,
       completeAtMs: -Infinity,
       isFit: false,

@@ -6,15 +6,15 @@
  * when the user changes, the proxy waits for the outstanding replies and ends the session.
  */
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
-import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
+import { isLastingRefusal, refusalOf } from '../commands/retryable-errors.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
-import type { SessionReport } from '../in-flight/settle-in-flight.js';
+import type { SessionReport } from '../in-flight/resolve-after-disconnect.js';
 import type { CommandSequence } from '../links/command-sequence.js';
 import type { ServerLink } from '../links/server-link.js';
-import type { ServerIncarnation } from '../servers/watched-server.js';
+import type { ServerIncarnation } from '../servers/monitored-server.js';
 import type { ClientContext } from '../state/client-context.js';
 import { parseOpening, parseOutcome } from './session-responses.js';
-import { matchOutcome, type Mismatch } from './outcome-check.js';
+import { matchOutcome, type Mismatch } from './stored-reply-verification.js';
 
 /** After a refusal, for example for lack of memory, writes go without a session for this long. */
 const RETRY_MS = 1000;

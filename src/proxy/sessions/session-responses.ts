@@ -1,7 +1,7 @@
 /** Parses a master's responses to SESSION OPEN and SESSION RESUME. Any other reply means that there is no session. */
 import { readTag } from '../../base/resp/reply-tags.js';
 import { beginningOf, elementsOf, ReplyScanner, ReplyType } from '../framing/reply-scanner.js';
-import type { SessionReport } from '../in-flight/settle-in-flight.js';
+import type { SessionReport } from '../in-flight/resolve-after-disconnect.js';
 
 export interface Opening {
   readonly token: string;

@@ -1,7 +1,7 @@
 /** A client's blocking command. It outlives links, so that another link goes on with the same wait. */
 import { encodeCommand } from '../../base/resp/command-writer.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
-import { followsPipelinedAdd, hasOpenEnd, streamEndsIn } from '../commands/stream-ends.js';
+import { followsPipelinedAdd, hasOpenEnd, streamEndsIn } from '../commands/xread-special-ids.js';
 import { withRemainingTimeout } from '../commands/timeouts.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import type { ClientContext } from './client-context.js';

@@ -1,14 +1,14 @@
 /** The components of a client that outlive its links. They know nothing of links, and each link works on them. */
-import type { RefusalClassifier } from '../commands/refusals.js';
+import type { RefusalClassifier } from '../commands/retryable-errors.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import type { AcknowledgedWrites } from '../in-flight/acknowledged-writes.js';
 import type { Route } from '../servers/route.js';
 import type { ClientReplies } from './client-replies.js';
 import type { CommandQueue } from './command-queue.js';
 import type { ConnectionState } from './connection-state.js';
-import type { TrackingPeer } from './tracking.js';
+import type { TrackingPeer } from './client-tracking.js';
 
-/** The additions for one of a client's lanes to the shards of a cluster (cluster/lanes/lane.ts). */
+/** The additions for one of a client's lanes to the shards of a cluster (cluster/lanes/shard-connection.ts). */
 export interface LaneHooks {
   /** Called for each new link, before it gets the state of the connection. */
   onNewLink(): void;

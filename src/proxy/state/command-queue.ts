@@ -3,7 +3,7 @@
  * Positions count the bytes that the client has sent. They are kept small and in a plain array, because V8 gives each field that has
  * once held a number from a Float64Array, or a large one, an object of its own. That spreads to all offsets on the hot path.
  */
-import { DEFAULT_KNOBS } from '../../base/platform/knobs.js';
+import { DEFAULT_KNOBS } from '../../base/platform/tuning-constants.js';
 import { effectOf, isBlocking, Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { kindOfArguments } from '../commands/command-table.js';
 import { ByteQueue, type MemoryAccount } from '../framing/byte-queue.js';

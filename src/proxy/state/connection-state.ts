@@ -1,7 +1,7 @@
 /** The state of a client's connection at its server, as far as the server has confirmed it. Each new link gets this state. */
 import { BytesSet } from '../../base/resp/bytes-map.js';
-import type { MessagePosition } from '../messages/message-position.js';
-import type { ServerIncarnation } from '../servers/watched-server.js';
+import type { PubSubBacklogPosition } from '../messages/pubsub-backlog-position.js';
+import type { ServerIncarnation } from '../servers/monitored-server.js';
 import type { BlockedCommand } from './blocked-command.js';
 import type { Transaction } from './transaction.js';
 
@@ -23,7 +23,7 @@ export class ConnectionState {
     ssubscribe: new BytesSet(),
   };
   /** The subscriber's position in the message backlog; null if its links request no positions. */
-  messagePosition: MessagePosition | null = null;
+  messagePosition: PubSubBacklogPosition | null = null;
   isMonitor = false;
   /** The proxy applies CLIENT REPLY itself. The server always replies, because only a reply proves that a command has run. */
   replyMode: 'on' | 'off' | 'skip' = 'on';

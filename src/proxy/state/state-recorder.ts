@@ -1,14 +1,14 @@
 /** Records a command's change of the connection's state when its reply arrives. */
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
-import { withTaggedCursor } from '../commands/cursors.js';
+import { withTaggedCursor } from '../commands/scan-cursors.js';
 import { isQueued, Kind } from '../commands/kinds.js';
 import type { ProxyContext } from '../context.js';
 import { argumentsOf } from '../framing/command-scanner.js';
-import { ElementPrefixes } from '../framing/element-prefixes.js';
+import { ArrayElementPrefixes } from '../framing/array-element-prefixes.js';
 import { beginningOf, elementsOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';
 import type { CommandQueue } from './command-queue.js';
 import type { ConnectionState } from './connection-state.js';
-import type { TrackingPeer } from './tracking.js';
+import type { TrackingPeer } from './client-tracking.js';
 import { Transaction } from './transaction.js';
 
 /** The error of a script that the server has compiled and run. */
@@ -17,7 +17,7 @@ const SCRIPT_FAILED = / script: [0-9a-f]{40}/;
 const HARMLESS = /^-ERR (?:MULTI calls can not be nested|WATCH inside MULTI is not allowed)/;
 
 /** Receives the further pieces of a streamed reply to EXEC. */
-export type StreamedExec = Pick<ElementPrefixes, 'add'>;
+export type StreamedExec = Pick<ArrayElementPrefixes, 'add'>;
 
 export class StateRecorder {
   constructor(
@@ -52,7 +52,7 @@ export class StateRecorder {
     if (special.length === 0) return null;
     this.state.endTransaction();
     const byIndex = new Map(special.map((command) => [command.index, command]));
-    const elements = new ElementPrefixes((index, element) => {
+    const elements = new ArrayElementPrefixes((index, element) => {
       const command = byIndex.get(index);
       if (command !== undefined) this.recordExecuted(command.kind, command.bytes, element, 0);
     });

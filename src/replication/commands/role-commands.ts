@@ -5,7 +5,7 @@ import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { DeferredReply } from '../../engine/server/clients/deferred-reply.js';
 import type { CommandSpec } from '../../engine/server/dispatch/command.js';
-import { isSentinel } from '../group/acknowledgement-gate.js';
+import { isSentinel } from '../group/write-quorum-gate.js';
 import type { Replication } from '../replication.js';
 
 const PORT_MAX = 65535;

@@ -9,19 +9,23 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandFlag, CommandSpec } from '../../engine/server/dispatch/command.js';
 import { handleVoteRequest, applyRecord, introduceMember } from '../group/replconf-handlers.js';
 import { saveRole } from '../group/save-role.js';
-import { toOffset } from '../identity.js';
-import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
-import { ALL_DIALECTS_CAPABILITY, REDIS_8_CAPABILITY, valkeyVersionOf } from '../master/replica-kind.js';
+import { toOffset } from '../ids-and-offsets.js';
+import { INTERLEAVING_CAPABILITY } from '../interleaved-full-sync.js';
+import {
+  ALL_DIALECTS_CAPABILITY,
+  REDIS_8_CAPABILITY,
+  valkeyVersionOf,
+} from '../master/replica-capabilities.js';
 import type { ReplconfOptions } from '../master/replica-session.js';
 import type { Replication } from '../replication.js';
-import { offerHistory } from '../rewind/master-offer.js';
+import { offerHistory } from '../rewind/master-history-reply.js';
 import {
   isRecord,
   MESSAGE_RECORD_PREFIX,
   MIGRATION_RECORD_PREFIX,
   SESSION_RECORD_PREFIX,
   SLOT_RECORD_PREFIX,
-} from '../stream-records.js';
+} from '../replconf-records.js';
 import { VERIFY_RECORD_PREFIX } from '../consistency/protocol.js';
 
 /** The longest host name, as in Redis. */
@@ -165,7 +169,7 @@ function slotRecordIn(option: string, value: string): string | null {
  * REPLCONF ACK offset [FACK offset] [LIMIT|UNSAVED offset] [RECEIVED offset] [RANK rank] [COUNT MEMORY]: gets no reply, and is ignored if
  * the client is not a replica. A durable group counts the replica's acknowledgement only up to the limit. UNSAVED also says that its last
  * membership record is not on disk yet. RECEIVED shows progress within a command that takes seconds to arrive, so that the replica is not
- * considered lost. RANK (batch-rank.ts) holds until it is sent again.
+ * considered lost. RANK (batching-eligibility.ts) holds until it is sent again.
  */
 function acknowledge(replication: Replication, client: Client, request: Request, at: number): void {
   const session = replication.replicas.of(client);

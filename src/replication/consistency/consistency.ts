@@ -14,10 +14,10 @@ import type { Client } from '../../engine/server/clients/client.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
 import { bestAddress } from '../../failover/durable/addresses.js';
-import { formatAddress } from '../../failover/durable/group-record.js';
+import { formatAddress } from '../../failover/durable/membership-record.js';
 import type { Replication } from '../replication.js';
 import { ConsistencyCheck, type RoundStarter } from './consistency-check.js';
-import { LastResult } from './last-result.js';
+import { LastCheckResult } from './last-check-result.js';
 import { Participant, RemoteParticipant } from './participant.js';
 import {
   FINGERPRINT_VERSION,
@@ -39,7 +39,7 @@ const SCHEDULE_MS = 600_000;
 const REPEAT_MS = 3_600_000;
 
 export class Consistency {
-  readonly lastResult: LastResult;
+  readonly lastResult: LastCheckResult;
   /** Called at the master, at the end of each check. */
   readonly listeners: ((report: CheckReport) => void)[] = [];
   private round: { readonly id: string; readonly walk: FingerprintWalk } | null = null;
@@ -53,7 +53,7 @@ export class Consistency {
     private readonly replication: Replication,
     private readonly snapshots: Snapshots,
   ) {
-    this.lastResult = new LastResult(server, () => replication.group.record?.group ?? '');
+    this.lastResult = new LastCheckResult(server, () => replication.group.record?.group ?? '');
     server.info.add(INFO_ORDER.consistency, {
       name: 'consistency',
       title: 'Consistency',

@@ -2,8 +2,8 @@
  * Keeps a full resynchronization from destroying the only copy of data: the dataset is saved to a file first, unless the master is known to
  * have its writes.
  *
- * For members and durable groups the terms are the evidence (coverage.ts). Other servers request a report from their master before PSYNC
- * (resync-verdict.ts). If the master has lost the history, they refuse it for as long as a failover may come.
+ * For members and durable groups the terms are the evidence (acknowledged-write-coverage.ts). Other servers request a report from their master before PSYNC
+ * (resync-safety-verdict.ts). If the master has lost the history, they refuse it for as long as a failover may come.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
@@ -11,16 +11,16 @@ import type { Server } from '../../engine/server/server.js';
 import type { DiskBacklog } from '../disk-backlog/disk-backlog.js';
 import { announceChange, type SentinelAnnouncements } from '../switchover/sentinel-announcements.js';
 import type { History } from '../history.js';
-import { toOffset } from '../identity.js';
+import { toOffset } from '../ids-and-offsets.js';
 import type { MasterCheck } from '../replica/handshake.js';
-import { coverageOf, type DatasetPosition } from './coverage.js';
+import { coverageOf, type DatasetPosition } from './acknowledged-write-coverage.js';
 import { DatasetHistory } from './dataset-history.js';
 import { FailoverWait, type FailoverProspect } from './failover-wait.js';
 import { historyOf, type SharedPoint } from '../dataset/histories.js';
-import { formatReportQuery, type MasterReport } from './master-report.js';
-import { RescueFiles, type SaveReason } from './rescue-files.js';
-import type { TailSource } from './tail-copy.js';
-import { judgeResync, type Assignment, type ResyncVerdict } from './resync-verdict.js';
+import { formatReportQuery, type MasterReport } from './master-dataset-report.js';
+import { DiscardedDataFiles, type SaveReason } from './discarded-data-files.js';
+import type { TailSource } from './backlog-tail-export.js';
+import { judgeResync, type Assignment, type ResyncVerdict } from './resync-safety-verdict.js';
 
 /** The backoff after a failed save, and after a refusal that has cost the master a snapshot. */
 const RETRY_MS = 5000;
@@ -61,7 +61,7 @@ export class DataLossGuard {
   /** This server has been a replica since its start, and is a master now. */
   isPromoted = false;
 
-  private readonly rescueFiles: RescueFiles;
+  private readonly rescueFiles: DiscardedDataFiles;
   private readonly wait: FailoverWait;
   private isSaving = false;
   /** This server was promoted during the save, so the file may lack writes. */
@@ -91,7 +91,7 @@ export class DataLossGuard {
   constructor(private readonly context: DataLossGuardContext) {
     const { server, persistence, history, announcement } = context;
     this.dataset = new DatasetHistory(server, persistence, history, () => this.isUnmanaged);
-    this.rescueFiles = new RescueFiles(server, persistence);
+    this.rescueFiles = new DiscardedDataFiles(server, persistence);
     this.wait = new FailoverWait(server, announcement);
     server.closeListeners.push(() => this.retryTimer?.cancel());
     server.config.follow(['data-loss-guards', 'min-replicas-to-acknowledge'], () => {

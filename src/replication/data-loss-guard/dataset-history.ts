@@ -1,5 +1,5 @@
 /**
- * The facts about this server's dataset that the resynchronization verdict (resync-verdict.ts) needs: which replication histories it has, and
+ * The facts about this server's dataset that the resynchronization verdict (resync-safety-verdict.ts) needs: which replication histories it has, and
  * where it last changed.
  *
  * Snapshots store the histories, because PSYNC's single id does not survive FLUSHALL, a freed backlog or a second restart.
@@ -10,10 +10,10 @@ import type { Persistence } from '../../engine/persistence/persistence.js';
 import { BY_REPLICA_FIELD, HISTORIES_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
-import { forksOf, toOffset, type PreviousHistory } from '../identity.js';
+import { forksOf, toOffset, type PreviousHistory } from '../ids-and-offsets.js';
 import { formatHistories, historyOf, parseHistories, type SharedPoint } from '../dataset/histories.js';
-import { kindOfCommand } from './stream-commands.js';
-import type { Tail } from './resync-verdict.js';
+import { kindOfCommand } from './replicated-command-kinds.js';
+import type { Tail } from './resync-safety-verdict.js';
 
 export class DatasetHistory {
   /** The dataset has changed since it was loaded or received from a master. */

@@ -1,6 +1,11 @@
 /** The replication histories of a dataset: their text form, their fields in INFO, and the point where two lists diverge. Pure. */
 import type { InfoFields } from '../../client/info.js';
-import { NO_REPLICATION_ID, parseReplicationId, type Offset, type PreviousHistory } from '../identity.js';
+import {
+  NO_REPLICATION_ID,
+  parseReplicationId,
+  type Offset,
+  type PreviousHistory,
+} from '../ids-and-offsets.js';
 
 /** The writes of one replication id, up to but not including the offset `end`. */
 export interface HistoryEnd {

@@ -12,9 +12,9 @@ import type { DurableGroup } from '../group/durable-group.js';
 import type { History } from '../history.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { Replicas } from '../master/replicas.js';
-import { AbsentReplicas } from './absent-replicas.js';
+import { DisconnectedReplicas } from './disconnected-replicas.js';
 import { DiskCursor, type DiskCursorContext } from './disk-cursor.js';
-import { StreamRecorder } from './stream-recorder.js';
+import { ReplicationStreamRecorder } from './replication-stream-recorder.js';
 
 /** A member that has failed is recorded as out of sync (`away`) well within this time. */
 const FAILURE_DETECTION_SECONDS = Math.ceil((2 * (REPLICA_SILENCE_MS + SHORT_ABSENCE_MS)) / 1000);
@@ -32,7 +32,7 @@ interface StreamReader extends Pick<DiskCursorContext, 'examine' | 'onReadable'>
 }
 
 export class DiskBacklog {
-  readonly recorder: StreamRecorder;
+  readonly recorder: ReplicationStreamRecorder;
   /** The size of the incremental AOF files that are kept only for replicas. */
   keptBytes = 0;
   /** The partial resynchronisations that have begun on the disk. */
@@ -40,9 +40,9 @@ export class DiskBacklog {
   /**
    * The out-of-sync members. All servers of a durable group know them from its record, so the next master keeps the incremental files too.
    */
-  private readonly outOfSyncMembers = new AbsentReplicas();
+  private readonly outOfSyncMembers = new DisconnectedReplicas();
   /** The other disconnected replicas of this server, remembered for `repl-backlog-ttl`. */
-  private readonly goneReplicas = new AbsentReplicas();
+  private readonly goneReplicas = new DisconnectedReplicas();
   /** The offsets of the last seconds in which the group had a master, the oldest first. */
   private readonly recentOffsets: number[] = Array.from({ length: FAILURE_DETECTION_SECONDS }, () => 0);
 
@@ -54,7 +54,7 @@ export class DiskBacklog {
     private readonly group: () => DurableGroup,
   ) {
     const { config } = server;
-    this.recorder = new StreamRecorder(history, server.knobs);
+    this.recorder = new ReplicationStreamRecorder(history, server.knobs);
     aof.backlog = this.recorder;
     aof.directory.chooseKept = () => this.chooseKept();
     aof.openListeners.push(() => this.recordEarlierReplicas());

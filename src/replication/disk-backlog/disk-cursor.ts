@@ -7,13 +7,13 @@ import type { FileHandle, Platform } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { NO_BYTES } from '../../base/resp/buffer-operations.js';
 import type { Backlog, BacklogCursor, StreamCursor } from '../backlog.js';
-import { toOffset } from '../identity.js';
-import { SpanDecoder } from './span-decoder.js';
-import type { StreamRecorder } from './stream-recorder.js';
+import { toOffset } from '../ids-and-offsets.js';
+import { AofSpanDecoder } from './aof-span-decoder.js';
+import type { ReplicationStreamRecorder } from './replication-stream-recorder.js';
 
 export interface DiskCursorContext {
   readonly platform: Platform;
-  readonly recorder: StreamRecorder;
+  readonly recorder: ReplicationStreamRecorder;
   readonly backlog: Backlog;
   readonly pathOf: (span: Span) => string;
   /**
@@ -29,7 +29,7 @@ export interface DiskCursorContext {
 
 export class DiskCursor implements StreamCursor {
   private reading: { readonly span: Span; readonly file: FileHandle } | null = null;
-  private decoder = new SpanDecoder();
+  private decoder = new AofSpanDecoder();
   private decoded = NO_BYTES;
   private inMemory: BacklogCursor | null = null;
   private isFetching = false;
@@ -62,7 +62,7 @@ export class DiskCursor implements StreamCursor {
     // Switch to memory only between two commands, because the filler for a pub/sub message differs from the message in memory.
     if (this.continuesInMemory) {
       this.closeFile();
-      this.decoder = new SpanDecoder();
+      this.decoder = new AofSpanDecoder();
       this.decoded = NO_BYTES;
       this.inMemory = backlog.open(toOffset(this.offset + 1));
       return this.inMemory.read(maxBytes);

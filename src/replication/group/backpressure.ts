@@ -10,7 +10,7 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 import type { Replicas } from '../master/replicas.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
-import type { AcknowledgedStream } from './acknowledged-stream.js';
+import type { WriteQuorumWait } from './write-quorum-wait.js';
 import { MemberOffsets } from './member-offsets.js';
 import { SLOW_WRITE_SAMPLE_MS, SLOW_WRITE_WINDOW_MS } from './master-timings.js';
 
@@ -37,7 +37,7 @@ export class Backpressure {
     private readonly server: Server,
     private readonly stream: OutgoingStream,
     private readonly replicas: Replicas,
-    private readonly acknowledged: AcknowledgedStream,
+    private readonly acknowledged: WriteQuorumWait,
   ) {
     server.clients.exemptOutputBytes = (client) => this.exemptBytesOf(client);
     server.cronTasks.push(() => {

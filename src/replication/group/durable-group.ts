@@ -11,15 +11,15 @@
  * state machine learns of the demotion, and a restarted server assumes that its former process granted the longest read lease.
  *
  * The methods (`onPromoted`, `onRecord`, `requestVote` and so on) turn what happens into events. GroupDriver passes each event to the state
- * machine together with a fresh snapshot of the server's facts (server-facts.ts), writes the resulting state to the group file, and
+ * machine together with a fresh snapshot of the server's facts (state-machine-inputs.ts), writes the resulting state to the group file, and
  * performs the actions. `reevaluate` sends an empty event when time has passed or the facts may have changed; the hooks that run on every
- * turn skip it in a settled group. The getters read the machine's state, for acknowledged-stream.ts, which holds the replies, for INFO and
+ * turn skip it in a settled group. The getters read the machine's state, for write-quorum-wait.ts, which holds the replies, for INFO and
  * for the cluster. Without durable mode every master leads, and nothing is limited.
  */
 import { MAX_LEASE_MS } from '../../base/config/directives/replication.js';
 import { hasAddress } from '../../failover/durable/addresses.js';
 import type { VoterStatus } from '../../failover/durable/voter-status.js';
-import type { FollowingRefusal } from '../../failover/durable/follow-rules.js';
+import type { FollowingRefusal } from '../../failover/durable/master-acceptance-rules.js';
 import type { GroupMachine } from '../../failover/durable/group-machine.js';
 import {
   witnessesIn,
@@ -28,7 +28,7 @@ import {
   membershipsOf,
   type GroupRecord,
   type MemberAddress,
-} from '../../failover/durable/group-record.js';
+} from '../../failover/durable/membership-record.js';
 import {
   compareHistories,
   storedTerm,
@@ -40,25 +40,25 @@ import type {
   LoadedDataset,
   LogFacts,
   ServerFacts,
-} from '../../failover/durable/machine-types.js';
+} from '../../failover/durable/state-machine-types.js';
 import { isVoter } from '../../failover/durable/election-rule.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import { REPLICA_SILENCE_MS } from '../../failover/durable/timeouts.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
-import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/wait-reason.js';
+import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/unavailability-reason.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { AcknowledgingMember } from '../replica/acknowledger.js';
-import type { AcknowledgingGroup } from './acknowledged-stream.js';
+import type { AcknowledgingGroup } from './write-quorum-wait.js';
 import { BusyPeers } from './busy-peers.js';
 import { AofDurability } from './aof-durability.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
-import { GroupFileError, NO_FILE, type FoundFile } from './group-file.js';
-import { MasterSilence } from './master-silence.js';
+import { GroupFileError, NO_FILE, type FoundFile } from './group-state-file.js';
+import { MasterLossDetector } from './master-loss-detector.js';
 import type { IncompatiblePeers } from './incompatible-peers.js';
-import { RecentAddresses } from './recent-addresses.js';
-import { readFacts, type FactSources } from './server-facts.js';
-import { ShutdownClaim } from './shutdown-claim.js';
+import { ReconnectingServerAddresses } from './reconnecting-server-addresses.js';
+import { readFacts, type FactSources } from './state-machine-inputs.js';
+import { CleanShutdownRecord } from './clean-shutdown-record.js';
 
 export interface DurableGroupContext extends GroupEffects, FactSources {
   /** The replies of this master wait for acknowledgements from now on, also those of this turn. */
@@ -96,11 +96,11 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   readonly stepListeners: (() => void)[] = [];
   private readonly driver: GroupDriver;
   readonly machine: GroupMachine;
-  readonly shutdown: ShutdownClaim;
-  readonly silence: MasterSilence;
+  readonly shutdown: CleanShutdownRecord;
+  readonly silence: MasterLossDetector;
   readonly busyPeers: BusyPeers;
   private readonly aofDurability: AofDurability;
-  private readonly waiting = new RecentAddresses();
+  private readonly waiting = new ReconnectingServerAddresses();
   private lastDurability: LogFacts['durability'] = 'nothing';
   private readonly createdAtMs: number;
   private leaseGrantedUntilMs = 0;
@@ -110,7 +110,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   constructor(private readonly context: DurableGroupContext) {
     this.busyPeers = new BusyPeers(context.server, () => this.reevaluate());
-    this.silence = new MasterSilence(context, this.busyPeers, () => this.masterName);
+    this.silence = new MasterLossDetector(context, this.busyPeers, () => this.masterName);
     this.silence.listeners.push(() => this.reevaluate());
     this.driver = new GroupDriver(
       context,
@@ -119,7 +119,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     );
     this.aofDurability = new AofDurability(context.server, context.aof);
     this.machine = this.driver.machine;
-    this.shutdown = new ShutdownClaim(context.server, this.machine.member, () => this.reevaluate());
+    this.shutdown = new CleanShutdownRecord(context.server, this.machine.member, () => this.reevaluate());
     this.createdAtMs = this.nowMs;
     context.server.fsyncStall.listeners.push(() => this.reevaluate());
     context.server.config.follow(SETTINGS, () => this.onSettingChanged());

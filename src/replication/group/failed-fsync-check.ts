@@ -7,7 +7,7 @@ import { isSystemError, systemErrorText } from '../../base/platform/system-error
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { Server } from '../../engine/server/server.js';
 import { withoutWrittenClaim } from '../../failover/durable/persistent-state.js';
-import { GroupFile } from './group-file.js';
+import { GroupStateFile } from './group-state-file.js';
 
 /** Returns the reason why the server must not start, or null. */
 export function checkFailedSyncs(
@@ -16,7 +16,7 @@ export function checkFailedSyncs(
 ): string | null {
   try {
     if (values.appendonly && directory.failedSyncs.list().length > 0)
-      new GroupFile(disk, disk.absolutePath(values['durable-group-file'])).editSync(withoutWrittenClaim);
+      new GroupStateFile(disk, disk.absolutePath(values['durable-group-file'])).editSync(withoutWrittenClaim);
     return null;
   } catch (error) {
     if (!isSystemError(error)) throw error;

@@ -4,7 +4,11 @@
  */
 import type { VoterStatus } from '../../failover/durable/voter-status.js';
 import { GroupMachine } from '../../failover/durable/group-machine.js';
-import { formatRecord, type GroupRecord, type MemberAddress } from '../../failover/durable/group-record.js';
+import {
+  formatRecord,
+  type GroupRecord,
+  type MemberAddress,
+} from '../../failover/durable/membership-record.js';
 import { storedTerm } from '../../failover/durable/history-position.js';
 import { policiesOf } from '../../failover/durable/policies/index.js';
 import type {
@@ -12,7 +16,7 @@ import type {
   GroupAction,
   GroupEvent,
   ServerFacts,
-} from '../../failover/durable/machine-types.js';
+} from '../../failover/durable/state-machine-types.js';
 import type { Term } from '../../failover/durable/term.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { Timer } from '../../base/platform/platform.js';
@@ -21,7 +25,7 @@ import type { History } from '../history.js';
 import type { MasterLink } from '../replica/master-link.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import { announceChange } from '../switchover/sentinel-announcements.js';
-import { GroupFile } from './group-file.js';
+import { GroupStateFile } from './group-state-file.js';
 import { MemberLinks } from './member-links.js';
 import { IncompatiblePeers } from './incompatible-peers.js';
 
@@ -41,7 +45,7 @@ export interface GroupEffects {
 
 export class GroupDriver {
   readonly machine: GroupMachine;
-  readonly file: GroupFile;
+  readonly file: GroupStateFile;
   readonly oldReleases: IncompatiblePeers;
   private readonly links: MemberLinks;
   private readonly campaigns = new Map<number, (refusal: string | null) => void>();
@@ -62,7 +66,7 @@ export class GroupDriver {
     const { server } = effects;
     const { disk, random } = server.platform;
     this.machine = new GroupMachine(random, policiesOf);
-    this.file = new GroupFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
+    this.file = new GroupStateFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
     this.oldReleases = new IncompatiblePeers(server);
     this.links = new MemberLinks(server, effects.aof);
   }

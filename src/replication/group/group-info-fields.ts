@@ -5,10 +5,10 @@ import {
   formatAddress,
   membershipsOf,
   type GroupRecord,
-} from '../../failover/durable/group-record.js';
+} from '../../failover/durable/membership-record.js';
 import { votesNeeded, inSyncServers } from '../../failover/durable/quorum.js';
 import { formatTerm } from '../../failover/durable/term.js';
-import { formatVoters } from '../../failover/durable/wait-reason.js';
+import { formatVoters } from '../../failover/durable/unavailability-reason.js';
 import { maxOf } from '../../base/platform/arrays.js';
 import type { InfoWriter } from '../../engine/server/info.js';
 import type { DurableGroup } from './durable-group.js';

@@ -1,12 +1,12 @@
 /** The durable servers that this one refuses because of their protocol version. The log and INFO name them. */
 import type { ReceivedStatus } from '../../failover/durable/voter-status.js';
-import { formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
+import { formatAddress, type MemberAddress } from '../../failover/durable/membership-record.js';
 import { versionRefusal } from '../../failover/protocol-version.js';
 import type { Server } from '../../engine/server/server.js';
-import { RecentAddresses } from './recent-addresses.js';
+import { ReconnectingServerAddresses } from './reconnecting-server-addresses.js';
 
 export class IncompatiblePeers {
-  readonly #recent = new RecentAddresses();
+  readonly #recent = new ReconnectingServerAddresses();
 
   constructor(private readonly server: Server) {}
 

@@ -3,10 +3,14 @@ import type { CommandLink } from '../../client/command-link.js';
 import { GIVE_UP_MS } from '../../failover/durable/timeouts.js';
 import { announcedReplicationPort } from '../announced-port.js';
 import { parseVoterStatus, type ReceivedStatus } from '../../failover/durable/voter-status.js';
-import { formatAddress, type GroupRecord, type MemberAddress } from '../../failover/durable/group-record.js';
+import {
+  formatAddress,
+  type GroupRecord,
+  type MemberAddress,
+} from '../../failover/durable/membership-record.js';
 import { storedTerm } from '../../failover/durable/history-position.js';
 import { onlyInSyncServerOf } from '../../failover/durable/quorum.js';
-import type { PollResult } from '../../failover/durable/machine-types.js';
+import type { PollResult } from '../../failover/durable/state-machine-types.js';
 import type { Term } from '../../failover/durable/term.js';
 import { formatVoteRequest } from '../../failover/durable/voter.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';

@@ -4,7 +4,7 @@
  *
  * All requirements must be met. This class runs in every turn, so it allocates only for a new record.
  */
-import { membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
+import { membershipsOf, type GroupRecord } from '../../failover/durable/membership-record.js';
 import { isFormed, type QuorumRequirement } from '../../failover/durable/quorum.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import type { ReplicaSession } from '../master/replica-session.js';

@@ -4,8 +4,8 @@
 import { replicationPort } from '../../base/config/client-port.js';
 import { listedAddresses } from '../../failover/durable/addresses.js';
 import { formatVoterStatus, parseVoterStatus } from '../../failover/durable/voter-status.js';
-import { describeFollowingRefusal, hasDissolved } from '../../failover/durable/follow-rules.js';
-import { parseRecord } from '../../failover/durable/group-record.js';
+import { describeFollowingRefusal, hasDissolved } from '../../failover/durable/master-acceptance-rules.js';
+import { parseRecord } from '../../failover/durable/membership-record.js';
 import { parseVoteRequest } from '../../failover/durable/voter.js';
 import { versionRefusal } from '../../failover/protocol-version.js';
 import { LOADING } from '../../engine/persistence/loading.js';

@@ -6,11 +6,11 @@
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import { ManifestError } from '../../engine/persistence/aof/manifest.js';
-import { usesWatermark } from '../../engine/persistence/aof/watermark-recorder.js';
-import { hasOnlyCopy } from '../../engine/persistence/only-copy.js';
+import { usesWatermark } from '../../engine/persistence/aof/fsync-watermark-recorder.js';
+import { hasOnlyCopy } from '../../engine/persistence/last-data-copy-check.js';
 import type { Server } from '../../engine/server/server.js';
 import { withoutClaim } from '../../failover/durable/persistent-state.js';
-import { GroupFile } from './group-file.js';
+import { GroupStateFile } from './group-state-file.js';
 
 const ACCEPT_ADVICE = 'To continue without them, run vedette-check-aof --accept-edits <filename.manifest>';
 
@@ -19,7 +19,7 @@ const ACCEPT_ADVICE = 'To continue without them, run vedette-check-aof --accept-
  * @throws the system's error
  */
 export function giveUpClaim({ config, platform: { disk } }: Server): void {
-  new GroupFile(disk, disk.absolutePath(config.values['durable-group-file'])).editSync(withoutClaim);
+  new GroupStateFile(disk, disk.absolutePath(config.values['durable-group-file'])).editSync(withoutClaim);
 }
 
 /** Returns the reason why the server must not start, or null. */

@@ -2,21 +2,21 @@
  * Full resynchronisation on the master: decides when to take a snapshot, which replicas share it, and sends it.
  *
  * A snapshot begins between two execution units and has the offset of that moment. Later writes wait in the backlog, behind the cursor of
- * each replica that cannot receive them interleaved with the snapshot (interleaving.ts). With `repl-diskless-sync` the snapshot goes
+ * each replica that cannot receive them interleaved with the snapshot (interleaved-full-sync.ts). With `repl-diskless-sync` the snapshot goes
  * directly to the replicas, followed by an end mark. Otherwise the master saves it to the RDB file and sends that file after its length.
  * Replicas that need different versions of the format get one snapshot after the other.
  */
 import type { ReplicaSnapshots, SnapshotJob } from '../../engine/persistence/replica-snapshots.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import { minOf } from '../../base/platform/arrays.js';
-import { UnwritableData } from '../../engine/persistence/snapshot/version-choice.js';
+import { UnwritableData } from '../../engine/persistence/snapshot/rdb-version-choice.js';
 import type { Timer } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
 import type { BacklogCursor } from '../backlog.js';
 import type { History } from '../history.js';
-import { advance, type Offset } from '../identity.js';
-import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
-import type { TranslatedHistory } from '../translated-history.js';
+import { advance, type Offset } from '../ids-and-offsets.js';
+import { INTERLEAVING_CAPABILITY } from '../interleaved-full-sync.js';
+import type { TranslatedReplicationStream } from '../translated-replication-stream.js';
 import { SnapshotFileSender, StreamedSnapshotSender } from './snapshot-senders.js';
 import type { ReplicaSession } from './replica-session.js';
 import type { Replicas } from './replicas.js';
@@ -37,7 +37,7 @@ type CurrentSnapshot =
 export interface FullSyncContext {
   readonly server: Server;
   readonly history: History;
-  readonly translated: TranslatedHistory;
+  readonly translated: TranslatedReplicationStream;
   readonly replicas: Replicas;
   readonly source: ReplicaSnapshots;
   /** The present position in the stream, which is stored in the snapshot. Null: no position is stored. */

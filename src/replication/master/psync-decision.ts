@@ -1,5 +1,5 @@
 /** Decides between partial and full resynchronisation. Pure. */
-import { sharedEnd, type Identity, type Offset } from '../identity.js';
+import { sharedEnd, type Identity, type Offset } from '../ids-and-offsets.js';
 
 /** The arguments of PSYNC. The replication id is `?` when the replica asks for a full resynchronisation. */
 export interface PsyncRequest {

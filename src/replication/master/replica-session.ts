@@ -12,9 +12,9 @@ import type { VoterStatus } from '../../failover/durable/voter-status.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import { BacklogCursor, type StreamCursor } from '../backlog.js';
 import type { History } from '../history.js';
-import { START, type Offset } from '../identity.js';
-import { Channel, frameHeader } from '../interleaving.js';
-import { kindOf, type HandshakeCapabilities, type ReplicaKind } from './replica-kind.js';
+import { START, type Offset } from '../ids-and-offsets.js';
+import { Channel, frameHeader } from '../interleaved-full-sync.js';
+import { kindOf, type HandshakeCapabilities, type ReplicaKind } from './replica-capabilities.js';
 
 /** The maximum number of stream bytes in one system call. */
 const MAX_GATHERED_BYTES = 1024 * 1024;
@@ -100,10 +100,10 @@ export class ReplicaSession implements ConnectionHandler {
   hasSavedRecords = true;
   /** The RECEIVED offset of the last acknowledgement, which lies within an incomplete command; 0 if it had none. */
   receivedOffset = 0;
-  /** The replica's rank as a successor; lower is better. Null if it takes no part in batches (stream-batches.ts). */
+  /** The replica's rank as a successor; lower is better. Null if it takes no part in batches (replication-batcher.ts). */
   batchRank: number | null = null;
   isSpare = false;
-  /** The stream is being interleaved with the snapshot (interleaving.ts). */
+  /** The stream is being interleaved with the snapshot (interleaved-full-sync.ts). */
   isInterleaving = false;
   private onlineSinceMs = 0;
   private hasAcknowledged = false;

@@ -10,8 +10,8 @@ import { toLowerAscii } from '../../base/resp/ascii.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
-import type { Offset } from '../identity.js';
-import { readerOfKind } from './replica-kind.js';
+import type { Offset } from '../ids-and-offsets.js';
+import { readerOfKind } from './replica-capabilities.js';
 import type { ReplicaSession } from './replica-session.js';
 
 const KEEPALIVE = Buffer.from('\n', 'latin1');
@@ -22,7 +22,7 @@ export class Replicas {
   receivers: readonly ReplicaSession[] = [];
   /** The replicas alone. A follower is never listed, counted or waited for. */
   list: readonly ReplicaSession[] = [];
-  /** Some replica may get its stream in batches (stream-batches.ts). */
+  /** Some replica may get its stream in batches (replication-batcher.ts). */
   hasSpare = false;
   /** Since when no replica has been connected, for `repl-backlog-ttl`. */
   private emptySinceMs: number;

@@ -1,14 +1,14 @@
 /** Decides in which form a replica gets its snapshot, or that it can get none. */
 import type { ReplicaSnapshots } from '../../engine/persistence/replica-snapshots.js';
-import { UnwritableData, type SnapshotFormat } from '../../engine/persistence/snapshot/version-choice.js';
+import { UnwritableData, type SnapshotFormat } from '../../engine/persistence/snapshot/rdb-version-choice.js';
 import type { BackLengthForm } from '../../data/rdb/listpack-size.js';
 import type { History } from '../history.js';
-import { needsValkey } from '../newer-commands.js';
-import { readerOfKind, valkeyVersionOf, type HandshakeCapabilities } from './replica-kind.js';
+import { needsValkey } from '../replica-incompatible-commands.js';
+import { readerOfKind, valkeyVersionOf, type HandshakeCapabilities } from './replica-capabilities.js';
 import type { ReplicaSession } from './replica-session.js';
 
 export interface SnapshotPlan extends SnapshotFormat {
-  /** The stream that follows is that of translated-history.ts. */
+  /** The stream that follows is that of translated-replication-stream.ts. */
   readonly isTranslated: boolean;
 }
 

@@ -4,17 +4,17 @@ import type { Server } from '../../engine/server/server.js';
 import type { DiskBacklog } from '../disk-backlog/disk-backlog.js';
 import type { FullSync } from './full-sync.js';
 import type { History } from '../history.js';
-import { NO_REPLICATION_ID, type Offset } from '../identity.js';
-import type { TranslatedHistory } from '../translated-history.js';
+import { NO_REPLICATION_ID, type Offset } from '../ids-and-offsets.js';
+import type { TranslatedReplicationStream } from '../translated-replication-stream.js';
 import type { FullResyncReason, PsyncRequest } from './psync-decision.js';
-import { kindOf } from './replica-kind.js';
+import { kindOf } from './replica-capabilities.js';
 import { ReplconfOptions, ReplicaSession } from './replica-session.js';
 import type { Replicas } from './replicas.js';
 
 export interface SyncServiceContext {
   readonly server: Server;
   readonly history: History;
-  readonly translated: TranslatedHistory;
+  readonly translated: TranslatedReplicationStream;
   readonly replicas: Replicas;
   readonly fullSync: FullSync;
   readonly diskBacklog: DiskBacklog;

@@ -1,8 +1,8 @@
 /** Writes a replica's REPLCONF ACK, and remembers what it has sent. commands/sync-commands.ts explains the arguments. */
 import type { Connection } from '../../base/platform/platform.js';
 import { CommandWriter } from '../../base/resp/command-writer.js';
-import type { Offset } from '../identity.js';
-import { batchRank, NO_RANK } from './batch-rank.js';
+import type { Offset } from '../ids-and-offsets.js';
+import { batchRank, NO_RANK } from './batching-eligibility.js';
 import type { StreamApplier } from './stream-applier.js';
 
 /** This replica as a member of a durable group. Without durable mode nothing is limited. */

@@ -1,9 +1,9 @@
 /** The steps of a load that concern the rest of the server: discarding the old dataset, and announcing the new one. */
 import type { Keyspace } from '../../data/keyspace/keyspace.js';
-import { expectGrowth } from '../../data/keyspace/store/blocks.js';
+import { expectGrowth } from '../../data/keyspace/store/block-allocator.js';
 import type { KeyspaceLoader } from '../../engine/persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
-import { Progress } from '../../engine/server/progress.js';
+import { ProgressTracker } from '../../engine/server/progress-tracker.js';
 import type { Server } from '../../engine/server/server.js';
 
 export interface SnapshotLoadContext {
@@ -20,8 +20,8 @@ export interface SnapshotLoadContext {
 export const SHUTTING_DOWN =
   'MASTER <-> REPLICA sync: The snapshot is not loaded, because this server shuts down';
 
-export function newTransferProgress({ platform, log }: Server): Progress {
-  return new Progress(platform.clock, log, 'MASTER <-> REPLICA sync: Receiving the keys');
+export function newTransferProgress({ platform, log }: Server): ProgressTracker {
+  return new ProgressTracker(platform.clock, log, 'MASTER <-> REPLICA sync: Receiving the keys');
 }
 
 /** A second dataset, into which a snapshot is loaded while it arrives. */

@@ -13,8 +13,8 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import { NO_DATABASE } from '../../engine/server/dispatch/propagation.js';
 import { BATCH_MS } from '../group/master-timings.js';
-import type { StreamBarriers } from '../stream-barriers.js';
-import { isRecord, SESSION_RECORD_PREFIX } from '../stream-records.js';
+import type { CompatibilityBarriers } from '../compatibility-barriers.js';
+import { isRecord, SESSION_RECORD_PREFIX } from '../replconf-records.js';
 
 /** A longer chunk of the stream is a batch already, and is not deferred. */
 const MAX_CHUNK_BYTES = 8 * 1024;
@@ -30,7 +30,7 @@ export class DeferredWrites {
 
   constructor(
     private readonly client: Client,
-    private readonly barriers: StreamBarriers,
+    private readonly barriers: CompatibilityBarriers,
     private readonly onExecuted: () => void,
   ) {}
 

@@ -8,14 +8,14 @@
 import { dirname } from 'node:path';
 import type { DatasetLoadError } from '../../engine/persistence/errors.js';
 import type { SnapshotFacts } from '../../engine/persistence/loading/keyspace-loader.js';
-import type { FileLoad } from '../../engine/persistence/loading/file-load.js';
+import type { SnapshotFileLoad } from '../../engine/persistence/loading/snapshot-file-load.js';
 import { refusalOf, SnapshotCheck } from '../../engine/persistence/loading/snapshot-check.js';
 import { SYNC_INTERVAL_BYTES, syncWhileWriting } from '../../engine/persistence/snapshot/snapshot-file.js';
 import { RdbError } from '../../data/rdb/errors.js';
 import type { TemporaryFile } from '../../engine/persistence/temporary-files.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
-import type { Progress } from '../../engine/server/progress.js';
+import type { ProgressTracker } from '../../engine/server/progress-tracker.js';
 import {
   discardDataset,
   announceDataset,
@@ -28,7 +28,7 @@ import {
 const BLOCK_BYTES = 256 * 1024;
 
 export class DiskLoad implements SnapshotLoad {
-  readonly pace: Progress;
+  readonly pace: ProgressTracker;
   /** The temporary file; null if it could not be created. */
   private readonly file: TemporaryFile | null = null;
   private readonly check: Pick<SnapshotCheck, 'push' | 'end'>;
@@ -43,7 +43,7 @@ export class DiskLoad implements SnapshotLoad {
   private unwrittenBytes = 0;
   private unsyncedBytes = 0;
   private isPaused = false;
-  private fileLoad: FileLoad | null = null;
+  private fileLoad: SnapshotFileLoad | null = null;
 
   constructor(
     private readonly context: SnapshotLoadContext,

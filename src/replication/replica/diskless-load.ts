@@ -7,7 +7,7 @@ import type { KeyspaceLoader } from '../../engine/persistence/loading/keyspace-l
 import { RdbError } from '../../data/rdb/errors.js';
 import type { Timer } from '../../base/platform/platform.js';
 import type { AnnouncedPayload, SnapshotLoad, SnapshotLoadListener } from './snapshot-load.js';
-import type { Progress } from '../../engine/server/progress.js';
+import type { ProgressTracker } from '../../engine/server/progress-tracker.js';
 import {
   announceDataset,
   StagingDataset,
@@ -17,7 +17,7 @@ import {
 } from './dataset-replacement.js';
 
 export class DisklessLoad implements SnapshotLoad {
-  readonly pace: Progress;
+  readonly pace: ProgressTracker;
   private readonly staging: StagingDataset;
   private readonly loader: KeyspaceLoader;
   /** The present pause of `key-load-delay`. */

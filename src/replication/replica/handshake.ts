@@ -6,10 +6,10 @@ import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import { INTERNAL_USER_PREFIX } from '../../base/resp/well-known-names.js';
 import { infoFields } from '../../client/info.js';
-import { parseReplicationId, type Offset, type ReplicationId } from '../identity.js';
-import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
-import { parseReport, reportInInfo, type MasterReport } from '../data-loss-guard/master-report.js';
-import { ALL_DIALECTS_CAPABILITY } from '../master/replica-kind.js';
+import { parseReplicationId, type Offset, type ReplicationId } from '../ids-and-offsets.js';
+import { INTERLEAVING_CAPABILITY } from '../interleaved-full-sync.js';
+import { parseReport, reportInInfo, type MasterReport } from '../data-loss-guard/master-dataset-report.js';
+import { ALL_DIALECTS_CAPABILITY } from '../master/replica-capabilities.js';
 
 export interface HandshakeOptions {
   /** `masterauth`, null when none is set. */
@@ -35,7 +35,7 @@ export interface HandshakeOptions {
   readonly failover: boolean;
   /** Set if the other server is a replica that has lost the same master. It must confirm that its dataset has reached this position. */
   readonly catchUp?: { readonly term: string; readonly offset: number };
-  /** The replica can receive the stream interleaved with a snapshot (interleaving.ts). */
+  /** The replica can receive the stream interleaved with a snapshot (interleaved-full-sync.ts). */
   readonly supportsInterleaving?: boolean;
 }
 

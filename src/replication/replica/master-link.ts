@@ -6,8 +6,8 @@
  * handshake, snapshot-transfer.ts receives the snapshot, and the owner keeps replication ids and offsets. No bytes from a master can crash
  * the process, or corrupt the old dataset before the new one is complete.
  */
-import type { CatchUpSource } from '../../failover/durable/machine-types.js';
-import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import type { CatchUpSource } from '../../failover/durable/state-machine-types.js';
+import { isNumericAddress } from '../../base/platform/ip-address.js';
 import type { Connection } from '../../base/platform/platform.js';
 import {
   isConnectionRefused,
@@ -16,13 +16,13 @@ import {
 } from '../../base/platform/system-errors.js';
 import { encodeCommands } from '../../base/resp/command-writer.js';
 import type { Server } from '../../engine/server/server.js';
-import type { Offset, ReplicationId } from '../identity.js';
+import type { Offset, ReplicationId } from '../ids-and-offsets.js';
 import type { PayloadFrame } from '../../base/resp/snapshot-framing.js';
 import type { Rewind } from '../rewind/rewind.js';
 import { Acknowledger, type AcknowledgingMember } from './acknowledger.js';
 import { ConnectionAttempts } from './connection-attempts.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
-import { isObserved } from './batch-rank.js';
+import { isObserved } from './batching-eligibility.js';
 import { LinkHandler } from './link-handler.js';
 import { release, STATE_NAMES, type LinkState } from './link-state.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
@@ -170,7 +170,7 @@ export class MasterLink {
   }
 
   /**
-   * Synchronises with another replica, and then returns to the master (failover/durable/catch-up.ts). It acknowledges nothing there, so it
+   * Synchronises with another replica, and then returns to the master (failover/durable/candidate-catch-up.ts). It acknowledges nothing there, so it
    * breaks no election promise.
    */
   catchUp(source: CatchUpSource): void {

@@ -7,7 +7,7 @@
  */
 import { announcedReplicationPort } from '../announced-port.js';
 import type { Connection } from '../../base/platform/platform.js';
-import type { ReplayError } from '../../engine/server/dispatch/replay-watch.js';
+import type { ReplayError } from '../../engine/server/dispatch/replay-error-monitor.js';
 import type { Server } from '../../engine/server/server.js';
 import type {
   BeginSnapshotLoad,
@@ -17,7 +17,7 @@ import type {
 } from './snapshot-load.js';
 import { isSameHistory as isSame, type GroupIntroduction, type HandshakeOptions } from './handshake.js';
 import type { History } from '../history.js';
-import { START, type Offset, type ReplicationId } from '../identity.js';
+import { START, type Offset, type ReplicationId } from '../ids-and-offsets.js';
 import type { DataLossGuard } from '../data-loss-guard/data-loss-guard.js';
 import type { Rewind } from '../rewind/rewind.js';
 import type { AcknowledgingMember } from './acknowledger.js';

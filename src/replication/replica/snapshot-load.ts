@@ -1,10 +1,10 @@
 /**
  * The interface between the transfer of a snapshot and its load: the transfer passes bytes to the load, and the load calls
- * back when the snapshot has become the dataset. load-method.ts chooses between the implementations.
+ * back when the snapshot has become the dataset. snapshot-load-method.ts chooses between the implementations.
  */
-import type { ReceivedSnapshot } from '../../engine/persistence/aof/received-base.js';
+import type { ReceivedSnapshot } from '../../engine/persistence/aof/replica-snapshot-base.js';
 import type { PayloadFrame } from '../../base/resp/snapshot-framing.js';
-import type { Progress } from '../../engine/server/progress.js';
+import type { ProgressTracker } from '../../engine/server/progress-tracker.js';
 
 /** The position in the stream as the snapshot contains it. */
 export interface SnapshotLoadResult {
@@ -19,7 +19,7 @@ export interface SnapshotLoadResult {
 /** Loads one snapshot. After `abandon` the listener is not called any more. */
 export interface SnapshotLoad {
   /** The progress of the load. It counts keys, because most masters do not know the length of a snapshot in advance. */
-  readonly pace: Progress;
+  readonly pace: ProgressTracker;
   /** The buffer may be reused when this method returns. */
   push(bytes: Buffer): void;
   /** All bytes were pushed: makes the snapshot the dataset. */

@@ -3,8 +3,8 @@
  * of the stream that arrive before the load has finished to a spool.
  */
 import type { Connection } from '../../base/platform/platform.js';
-import type { Offset, ReplicationId } from '../identity.js';
-import { ChannelSplitter, type ChannelSink } from '../interleaving.js';
+import type { Offset, ReplicationId } from '../ids-and-offsets.js';
+import { ChannelSplitter, type ChannelSink } from '../interleaved-full-sync.js';
 import { PayloadFraming, type PayloadFrame, type PayloadSink } from '../../base/resp/snapshot-framing.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { StreamSpool, type SpoolDisk } from './stream-spool.js';

@@ -4,7 +4,7 @@
  * The applied offset increases after each command, and after EXEC for a transaction. Applied bytes are appended unchanged
  * to this replica's own backlog, so that offsets are the same along a chain of replicas. The stream waits while a script is
  * suspended and while a large value is read in slices. Commands of the stream get no replies; REPLCONF GETACK makes the
- * replica send an acknowledgement. The applied offset does not pass a command at which the replica stops (replay-watch.ts).
+ * replica send an acknowledgement. The applied offset does not pass a command at which the replica stops (replay-error-monitor.ts).
  * In a durable group a short write counts as applied once it is logged (deferred-writes.ts).
  */
 import type { Connection } from '../../base/platform/platform.js';
@@ -15,15 +15,15 @@ import { MAX_STRING_BYTES } from '../../base/resp/string-limits.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { Pipeline } from '../../engine/server/dispatch/pipeline.js';
 import {
-  ReplayWatch,
+  ReplayErrorMonitor,
   type ReplayError,
   type ReplayOwner,
-} from '../../engine/server/dispatch/replay-watch.js';
+} from '../../engine/server/dispatch/replay-error-monitor.js';
 import type { Server } from '../../engine/server/server.js';
-import { advance, type Offset } from '../identity.js';
+import { advance, type Offset } from '../ids-and-offsets.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
 import { DeferredWrites } from './deferred-writes.js';
-import { UnpersistedWrites } from './unpersisted-writes.js';
+import { DiskErrorWritePolicy } from './disk-error-write-policy.js';
 
 const NOTHING = Buffer.alloc(0);
 
@@ -66,9 +66,9 @@ export class StreamApplier {
   private waitsForSuspended = false;
   private hasYielded = false;
   private readonly stopWaiting: () => void;
-  private readonly unpersisted: UnpersistedWrites;
+  private readonly unpersisted: DiskErrorWritePolicy;
   private readonly deferred: DeferredWrites;
-  private readonly watch: ReplayWatch;
+  private readonly watch: ReplayErrorMonitor;
   /** The applied offset before the command of the stream that is suspended; null without one. */
   private beforeSuspended: Offset | null = null;
 
@@ -89,8 +89,8 @@ export class StreamApplier {
     this.client.reply.isMuted = true;
     this.client.onResume = () => this.resume();
     server.clients.register(this.client);
-    this.watch = new ReplayWatch(this.client, owner);
-    this.unpersisted = new UnpersistedWrites(server);
+    this.watch = new ReplayErrorMonitor(this.client, owner);
+    this.unpersisted = new DiskErrorWritePolicy(server);
     this.deferred = new DeferredWrites(this.client, stream.barriers, () => this.stopIfBatchFailed());
     // The stream continues in a separate turn, because its commands must not join the unit of the command that ends the pause.
     this.stopWaiting = server.pause.onRelease(() => {

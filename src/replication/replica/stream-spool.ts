@@ -5,7 +5,7 @@
  * loop, which is too few during a load.
  */
 import type { TemporaryFile } from '../../engine/persistence/temporary-files.js';
-import { knobsOf, type Knobs } from '../../base/platform/knobs.js';
+import { knobsOf, type Knobs } from '../../base/platform/tuning-constants.js';
 import type { FileHandle, Platform, Timer } from '../../base/platform/platform.js';
 
 const BUSY_WAIT_MS = 10;

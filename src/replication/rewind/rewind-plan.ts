@@ -1,9 +1,9 @@
 /** Finds out how an AOF relates to a master's history, and prepares its truncation. A starting server and a running one share this. */
-import type { HistoryOffer } from '../../failover/durable/history-offer.js';
+import type { RewindPoints } from '../../failover/durable/rewind-points.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
-import { AofSearch, type AofPoint } from '../../engine/persistence/aof/aof-search.js';
+import { AofPositionSearch, type AofPoint } from '../../engine/persistence/aof/aof-position-search.js';
 import { AofTail } from '../../engine/persistence/aof/aof-tail.js';
-import type { AofEnd } from '../../engine/persistence/aof/position-marks.js';
+import type { AofEnd } from '../../engine/persistence/aof/replication-offset-marks.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Server } from '../../engine/server/server.js';
 import { saveRewoundWrites } from './rewound-writes.js';
@@ -32,11 +32,11 @@ export type RewindPlan =
 export function planRewind(
   server: Server,
   aof: Aof,
-  offer: HistoryOffer,
+  offer: RewindPoints,
   done: (plan: RewindPlan) => void,
 ): void {
   const { directory } = aof;
-  const search = new AofSearch(server, directory, {
+  const search = new AofPositionSearch(server, directory, {
     accepts: (position) => position.term !== undefined && offer.resumesFrom(position),
     endsAt: ({ term }) => term === offer.storedTerm,
   });

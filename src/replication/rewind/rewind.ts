@@ -6,8 +6,8 @@
  * From the truncation to the end of the load the server reports to candidates that it is loading, so that none mistakes it for a server
  * without their writes.
  */
-import { HistoryOffer, type PositionMark } from '../../failover/durable/history-offer.js';
-import type { LoadedDataset } from '../../failover/durable/machine-types.js';
+import { RewindPoints, type PositionMark } from '../../failover/durable/rewind-points.js';
+import type { LoadedDataset } from '../../failover/durable/state-machine-types.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { DurableGroup } from '../group/durable-group.js';
 import { discardDataset, type SnapshotLoadContext } from '../replica/dataset-replacement.js';
@@ -103,7 +103,7 @@ export class Rewind {
     return {
       memberId: this.context.group().memberId,
       postponesSync: (reply) => {
-        const offer = HistoryOffer.parse(reply);
+        const offer = RewindPoints.parse(reply);
         return offer !== null && (position === null || !offer.resumesFrom(position)) && this.begin(offer);
       },
     };
@@ -117,7 +117,7 @@ export class Rewind {
     return isReadOnly && group.record !== null && !group.hasDiskProblem && persistence.aof.hasDataset;
   }
 
-  private isRequiredBy(offer: HistoryOffer): boolean {
+  private isRequiredBy(offer: RewindPoints): boolean {
     const { record, promised, history } = this.context.group();
     return this.isPossible && offer.isValidFor(record?.group, promised) && offer.supersedes(history.term);
   }
@@ -131,7 +131,7 @@ export class Rewind {
   }
 
   /** Starts a rewind, or waits for one to become possible. Returns false if only a full resynchronization helps. */
-  private begin(offer: HistoryOffer): boolean {
+  private begin(offer: RewindPoints): boolean {
     const { server, persistence } = this.context;
     const { aof, loading } = persistence;
     const last = this.last?.term === offer.storedTerm ? this.last : null;
@@ -161,7 +161,7 @@ export class Rewind {
     return true;
   }
 
-  private applyPlan(offer: HistoryOffer, plan: RewindPlan): void {
+  private applyPlan(offer: RewindPoints, plan: RewindPlan): void {
     this.last = { term: offer.storedTerm, mustWait: plan.kind === 'wait' };
     if (plan.kind === 'cut') return this.cut(plan);
     if ('reason' in plan)

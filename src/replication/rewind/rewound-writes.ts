@@ -8,7 +8,7 @@ import { isSystemError, systemErrorText } from '../../base/platform/system-error
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { AofTail } from '../../engine/persistence/aof/aof-tail.js';
 import type { Server } from '../../engine/server/server.js';
-import type { HistoryOffer, PositionMark } from '../../failover/durable/history-offer.js';
+import type { RewindPoints, PositionMark } from '../../failover/durable/rewind-points.js';
 
 const MAX_REWOUND_FILES = 10;
 const MAX_REWOUND_BYTES = 256 * 1024 * 1024;
@@ -26,7 +26,7 @@ export interface DroppedWrites {
 export function saveRewoundWrites(
   server: Server,
   { directory, watermark }: Aof,
-  offer: HistoryOffer,
+  offer: RewindPoints,
   { tail, after, first }: DroppedWrites,
   done: (errorText: string | null) => void,
 ): void {

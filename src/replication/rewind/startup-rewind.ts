@@ -2,8 +2,8 @@
  * Before a member of a durable group loads its AOF, it queries its peers for their master's history. It then truncates a diverged tail, or
  * leaves an AOF unloaded that a snapshot will replace. Without a response, and with any doubt about its files, it loads them as they are.
  */
-import { allMembers, formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
-import { HistoryOffer } from '../../failover/durable/history-offer.js';
+import { allMembers, formatAddress, type MemberAddress } from '../../failover/durable/membership-record.js';
+import { RewindPoints } from '../../failover/durable/rewind-points.js';
 import { claimAfterTruncation } from '../../failover/durable/durability-claim.js';
 import type { PersistentState } from '../../failover/durable/persistent-state.js';
 import { QUICK_POLL_MS, SKEW_MS, STALL_MS } from '../../failover/durable/timeouts.js';
@@ -13,10 +13,10 @@ import type { Persistence } from '../../engine/persistence/persistence.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
 import type { Server } from '../../engine/server/server.js';
-import { GroupFile, GroupFileError } from '../group/group-file.js';
-import { coverageOf } from '../data-loss-guard/coverage.js';
+import { GroupStateFile, GroupFileError } from '../group/group-state-file.js';
+import { coverageOf } from '../data-loss-guard/acknowledged-write-coverage.js';
 import { openPeerLink } from '../peer-link.js';
-import { NOT_LEADING } from './master-offer.js';
+import { NOT_LEADING } from './master-history-reply.js';
 import { describeTruncation, planRewind, type Truncation } from './rewind-plan.js';
 
 /**
@@ -29,7 +29,7 @@ const SMALL_LOG_BYTES = 256 * 1024;
 
 export class StartupRewind {
   private readonly directory: AofDirectory;
-  private readonly file: GroupFile;
+  private readonly file: GroupStateFile;
   private endMs = 0;
   private awaitsSettling = false;
 
@@ -42,7 +42,7 @@ export class StartupRewind {
   ) {
     const { disk } = server.platform;
     this.directory = persistence.aof.directory;
-    this.file = new GroupFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
+    this.file = new GroupStateFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
   }
 
   run(): void {
@@ -59,7 +59,7 @@ export class StartupRewind {
    */
   saveClaim(
     saved: PersistentState,
-    offer: HistoryOffer,
+    offer: RewindPoints,
     cut: Truncation,
     done: (errorText: string | null) => void,
   ): void {
@@ -99,7 +99,7 @@ export class StartupRewind {
     const { server } = this;
     const open = new Set(this.peersOf(saved));
     let isElectionLikely = false;
-    const end = (offer: HistoryOffer | null): void => {
+    const end = (offer: RewindPoints | null): void => {
       open.clear();
       timer.cancel();
       for (const link of links) link.close();
@@ -109,7 +109,7 @@ export class StartupRewind {
     };
     const onReply = (address: MemberAddress, reply: unknown): void => {
       if (!open.delete(address)) return;
-      const offer = typeof reply === 'string' ? HistoryOffer.parse(reply) : null;
+      const offer = typeof reply === 'string' ? RewindPoints.parse(reply) : null;
       isElectionLikely ||= reply === NOT_LEADING;
       if (offer?.isValidFor(saved.record?.group, saved.promised) === true) end(offer);
       else if (open.size === 0) end(null);
@@ -129,7 +129,7 @@ export class StartupRewind {
     else this.server.platform.timers.after(SKEW_MS, () => this.queryPeers(saved));
   }
 
-  private handleOffer(saved: PersistentState, offer: HistoryOffer): void {
+  private handleOffer(saved: PersistentState, offer: RewindPoints): void {
     const { server } = this;
     if (this.awaitsSettling && offer.fields.isSettling) return this.retryQuery(saved);
     planRewind(server, this.persistence.aof, offer, (plan) => {
@@ -151,7 +151,7 @@ export class StartupRewind {
     });
   }
 
-  private cut(saved: PersistentState, offer: HistoryOffer, cut: Truncation): void {
+  private cut(saved: PersistentState, offer: RewindPoints, cut: Truncation): void {
     const { log } = this.server;
     const end = (errorText: string | null): void => {
       if (errorText !== null) log.warning(`The AOF cannot be truncated: ${errorText}`);

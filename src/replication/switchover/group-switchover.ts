@@ -8,7 +8,7 @@
  */
 import { ReplyError } from '../../client/reply.js';
 import type { Timer } from '../../base/platform/platform.js';
-import type { MemberAddress } from '../../failover/durable/group-record.js';
+import type { MemberAddress } from '../../failover/durable/membership-record.js';
 import type { Server } from '../../engine/server/server.js';
 import type { CoordinatedFailover } from '../coordinated-failover.js';
 import type { History } from '../history.js';
@@ -17,7 +17,12 @@ import type { Replicas } from '../master/replicas.js';
 import type { SentinelAnnouncements } from './sentinel-announcements.js';
 import type { SwitchoverStrategy } from './shutdown-switchover.js';
 import { SentinelRequests } from './sentinel-requests.js';
-import { RESPONSE_TIMEOUT_MS, PREFERRED_REPLICA_WAIT_MS, Successors, type Successor } from './successors.js';
+import {
+  RESPONSE_TIMEOUT_MS,
+  PREFERRED_REPLICA_WAIT_MS,
+  SuccessorCandidates,
+  type Successor,
+} from './successor-candidates.js';
 
 /** The switchover may use this fraction of the shutdown's remaining time, so that the final shutdown work finds a settled role. */
 const TIMEOUT_FRACTION = 0.9;
@@ -54,7 +59,7 @@ type Stage =
 interface Attempt {
   readonly done: (error: string | null) => void;
   readonly beganMs: number;
-  readonly successors: Successors;
+  readonly successors: SuccessorCandidates;
   readonly sentinels: SentinelRequests;
   readonly timers: Timer[];
   stage: Stage;
@@ -78,7 +83,7 @@ export class GroupSwitchover implements SwitchoverStrategy {
   begin(done: (error: string | null) => void): void {
     const { server, announcement, isDurable, signalProgress } = this.context;
     const beganMs = server.steadyClock.nowMs();
-    const successors = new Successors(server, signalProgress);
+    const successors = new SuccessorCandidates(server, signalProgress);
     this.probeReplicas(successors);
     this.attempt = {
       done,
@@ -146,7 +151,7 @@ export class GroupSwitchover implements SwitchoverStrategy {
     });
   }
 
-  private probeReplicas(successors: Successors): void {
+  private probeReplicas(successors: SuccessorCandidates): void {
     const { replicas, addressOf, isDurable } = this.context;
     for (const session of replicas.list) {
       if (!session.isOnline || session.port === 0) continue;

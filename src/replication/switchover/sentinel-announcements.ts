@@ -8,9 +8,9 @@
 import type { Timer } from '../../base/platform/platform.js';
 import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
 import type { PubSub } from '../../engine/server/pubsub.js';
-import type { MemberAddress } from '../../failover/durable/group-record.js';
+import type { MemberAddress } from '../../failover/durable/membership-record.js';
 import type { Server } from '../../engine/server/server.js';
-import type { MisdirectedClients } from '../misdirected-clients.js';
+import type { DemotedMasterClients } from '../demoted-master-clients.js';
 
 /** The maximum wait for a sentinel to announce the new master. It is longer than sentinels need to agree. */
 const MAX_WAIT_MS = 1000;
@@ -46,7 +46,7 @@ export class SentinelAnnouncements {
 
   constructor(
     private readonly server: Server,
-    private readonly misdirectedClients: MisdirectedClients,
+    private readonly misdirectedClients: DemotedMasterClients,
   ) {
     server.pubsub.observe(HELLO_CHANNEL, (message) => this.onHello(message));
   }

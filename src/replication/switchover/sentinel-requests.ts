@@ -9,12 +9,12 @@
 import type { CommandLink } from '../../client/command-link.js';
 import { fieldsOf, ReplyError } from '../../client/reply.js';
 import type { Timer } from '../../base/platform/platform.js';
-import type { MemberAddress } from '../../failover/durable/group-record.js';
+import type { MemberAddress } from '../../failover/durable/membership-record.js';
 import type { Server } from '../../engine/server/server.js';
 import { openLink } from '../peer-link.js';
 import type { HeardSentinel } from './sentinel-announcements.js';
-import { SentinelProbe } from './sentinel-probe.js';
-import { RESPONSE_TIMEOUT_MS, PREFERRED_REPLICA_WAIT_MS } from './successors.js';
+import { SentinelTypeDetector } from './sentinel-type-detector.js';
+import { RESPONSE_TIMEOUT_MS, PREFERRED_REPLICA_WAIT_MS } from './successor-candidates.js';
 
 const POLL_INTERVAL_MS = 20;
 
@@ -40,7 +40,7 @@ export class SentinelRequests {
   private timer: Timer | null = null;
   private onLost: (() => void) | null = null;
   private hasStockSentinel = false;
-  private readonly probe: SentinelProbe;
+  private readonly probe: SentinelTypeDetector;
 
   /** Probes the sentinels for their kind. */
   constructor(
@@ -51,7 +51,7 @@ export class SentinelRequests {
     private readonly isMaster = (fields: ReadonlyMap<string, string>) => fields.get('runid') === server.runId,
   ) {
     for (const sentinel of sentinels) this.query(sentinel);
-    this.probe = new SentinelProbe(server, onChange);
+    this.probe = new SentinelTypeDetector(server, onChange);
   }
 
   /** Whether further responses are not worth waiting for. Without any response the wait is longer, because a wrong guess costs more. */

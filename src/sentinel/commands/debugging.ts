@@ -2,7 +2,7 @@
 import { isWord, toUpperAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import type { Client } from '../../engine/server/clients/client.js';
-import { PERIOD_NAMES } from '../periods.js';
+import { PERIOD_NAMES } from '../timing-parameters.js';
 import type { CrashPoint, Sentinel } from '../sentinel.js';
 import { subcommand, type SubcommandGroup } from './subcommand.js';
 

@@ -1,20 +1,20 @@
 /** The subcommands of failovers: queries of other sentinels, and SENTINEL FAILOVER. */
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
 import type { ManualMode } from '../../failover/election-types.js';
-import { toNodeId } from '../../failover/identity.js';
+import { toNodeId } from '../../failover/node-ids.js';
 import { votesNeeded } from '../../failover/vote-count.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { parseInt64, parseSafeInteger } from '../../base/resp/numbers.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandHandler } from '../../engine/server/dispatch/command.js';
 import { NOT_AN_INTEGER, wrongArgumentCount } from '../../engine/commands/error-texts.js';
-import { NO_CANDIDATE, type DownResponse } from '../failover/down-queries.js';
+import { NO_CANDIDATE, type DownResponse } from '../failover/master-down-queries.js';
 import { refusalsOf } from '../failover/group-facts.js';
 import { ACCEPTED_LOSS, describeRefusals } from '../events.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
 import { DeferredReplies } from './deferred-replies.js';
-import { promotionOverride } from '../history/override-hints.js';
+import { promotionOverride } from '../history/verdict-override-hints.js';
 import { replyWhenReady, subcommand, withMaster, type SubcommandGroup } from './subcommand.js';
 
 export const failoverSubcommands: SubcommandGroup = (sentinel) => [

@@ -9,7 +9,7 @@ import { failoverSubcommands } from './failover.js';
 import { flushSubcommands, globalSettingsSubcommands } from './global-settings.js';
 import { inspectionSubcommands } from './inspection.js';
 import { monitoringSubcommands } from './monitoring.js';
-import { proveSubcommand } from './prove.js';
+import { proveSubcommand } from './auth-challenge.js';
 
 export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
   const subcommands = [

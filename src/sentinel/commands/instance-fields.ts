@@ -1,5 +1,5 @@
 /** The maps of SENTINEL MASTER, REPLICAS and SENTINELS, with Redis's names and order of fields. */
-import type { Leadership } from '../../failover/leadership.js';
+import type { SentinelLeadership } from '../../failover/sentinel-leadership.js';
 import { NO_EPOCH } from '../../failover/epoch.js';
 import { pushAll } from '../../base/platform/arrays.js';
 import type { ReplySink } from '../../base/resp/reply-sink.js';
@@ -14,7 +14,7 @@ import type { Sentinel } from '../sentinel.js';
 export type Fields = [name: string, value: string | number | bigint][];
 
 /** Redis Sentinel's names for the stages of a failover. */
-const STATE_NAMES: Readonly<Record<Leadership['stage'], string>> = {
+const STATE_NAMES: Readonly<Record<SentinelLeadership['stage'], string>> = {
   selecting: 'select_slave',
   draining: 'send_slaveof_noone',
   'sending-promotion': 'send_slaveof_noone',

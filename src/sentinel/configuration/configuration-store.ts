@@ -5,7 +5,7 @@
  * writes the file.
  *
  * Every message of a sentinel passes {@link ConfigurationStore.whenOnDisk}: the commands to instances (instance-link.ts), the
- * published events (event-publisher.ts) and the votes in replies (down-queries.ts). The store compares the content of the
+ * published events (event-publisher.ts) and the votes in replies (master-down-queries.ts). The store compares the content of the
  * message with the content of the file. So a message waits even if the code that changed the state did not ask for a write.
  */
 import type { ConfigWriter } from '../../base/config/config-writer.js';

@@ -6,10 +6,10 @@
  */
 import { ConfigFileError, type ConfigLine } from '../../base/config/errors.js';
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
-import { toNodeId, type NodeId } from '../../failover/identity.js';
-import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import { toNodeId, type NodeId } from '../../failover/node-ids.js';
+import { isNumericAddress } from '../../base/platform/ip-address.js';
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
-import type { Periods } from '../periods.js';
+import type { Periods } from '../timing-parameters.js';
 import { readEpoch, readInteger, readYesOrNo, InvalidLineError } from './line-values.js';
 import {
   defaultMasterSettings,

@@ -4,7 +4,7 @@
  */
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
-import { defaultPeriods, type Periods } from '../periods.js';
+import { defaultPeriods, type Periods } from '../timing-parameters.js';
 import { readInteger, readMilliseconds, readYesOrNo, InvalidLineError } from './line-values.js';
 
 export interface MasterSettings {

@@ -5,7 +5,7 @@
  * The servers decide about each promotion themselves. This is only one sentinel's view.
  */
 import { describeRefusal, type Ranking } from '../../failover/replica-ranking.js';
-import type { DurableReport } from '../instances/durable-report.js';
+import type { DurableReport } from '../instances/durable-mode-info.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Replica } from '../instances/replica.js';
 

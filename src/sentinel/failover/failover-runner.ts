@@ -9,14 +9,14 @@ import type {
   ManualMode,
 } from '../../failover/election-types.js';
 import { NO_EPOCH } from '../../failover/epoch.js';
-import type { NodeId } from '../../failover/identity.js';
-import { Leadership } from '../../failover/leadership.js';
+import type { NodeId } from '../../failover/node-ids.js';
+import { SentinelLeadership } from '../../failover/sentinel-leadership.js';
 import type {
   LeadershipAction,
   LeadershipFacts,
   LeadershipInput,
   LeadershipReport,
-} from '../../failover/leadership-types.js';
+} from '../../failover/sentinel-leadership-types.js';
 import type { Ranking } from '../../failover/replica-ranking.js';
 import { ReplyError } from '../../client/reply.js';
 import { earlier } from '../instance-scheduler.js';
@@ -40,7 +40,7 @@ import {
   saveRole,
 } from './role-commands.js';
 import { Reinstatement } from './master-reinstatement.js';
-import { URGENT_INFO_MS } from '../periods.js';
+import { URGENT_INFO_MS } from '../timing-parameters.js';
 import type { Sentinel } from '../sentinel.js';
 
 /** The exit status of a simulated crash, as in Redis Sentinel. */
@@ -208,7 +208,7 @@ export class FailoverRunner {
     const nowMs = this.sentinel.nowMs();
     // An automatic failover needs INFO from after the agreement, a requested one from after the request.
     const freshSinceMs = mode === 'automatic' ? (master.agreement.sinceMs ?? nowMs) : nowMs;
-    master.leadership = new Leadership(epoch, nowMs, freshSinceMs, promotionMethodOf(master, mode));
+    master.leadership = new SentinelLeadership(epoch, nowMs, freshSinceMs, promotionMethodOf(master, mode));
     this.#performAll(master, master.leadership.begin());
     this.#stepLeadership(master, { kind: 'look' });
   }

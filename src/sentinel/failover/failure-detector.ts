@@ -8,7 +8,7 @@ import type { Instance } from '../instances/instance.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import { describeHold } from '../events.js';
 import type { SentinelEventPublisher } from '../event-publisher.js';
-import type { Periods } from '../periods.js';
+import type { Periods } from '../timing-parameters.js';
 
 export class FailureDetector {
   constructor(

@@ -1,6 +1,6 @@
 /** What INFO says about a server's process and dataset. Stock servers report all of this, except `ancestors` and `isGuarded`. */
 import { countKeys, type KeyCounts } from '../../client/info.js';
-import { NO_REPLICATION_ID } from '../../replication/identity.js';
+import { NO_REPLICATION_ID } from '../../replication/ids-and-offsets.js';
 import { parseHistories } from '../../replication/dataset/histories.js';
 
 export interface DatasetReport {

@@ -1,6 +1,6 @@
 /** When the group's history reached which position, as far as a sentinel has seen it. Pure. */
 import type { KeyCounts } from '../../client/info.js';
-import type { GroupLineage, Position } from './group-lineage.js';
+import type { ReplicationIdLineage, Position } from './replication-id-lineage.js';
 
 export interface Sample extends Position {
   readonly atMs: number;
@@ -13,7 +13,7 @@ const SAMPLES_PER_WINDOW = 20;
 export class ReplicationProgress {
   /** @param samples the initial samples, the oldest first */
   constructor(
-    private readonly lineage: GroupLineage,
+    private readonly lineage: ReplicationIdLineage,
     readonly samples: Sample[] = [],
   ) {}
 

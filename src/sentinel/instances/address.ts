@@ -5,7 +5,7 @@
  * Two addresses are the same if their ports are equal and either their hosts or their IP addresses are. A replica may
  * report itself by name or by IP address.
  */
-import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import { isNumericAddress } from '../../base/platform/ip-address.js';
 
 export interface InstanceAddress {
   /** The host as it was given: an IP address or a name. */

@@ -3,22 +3,22 @@
  * follow the wrong master.
  */
 import type { Reply } from '../../client/reply.js';
-import { nextProbeMs } from '../../failover/early-suspicion.js';
+import { nextProbeMs } from '../../failover/early-failure-detection.js';
 import { isAddress } from './address.js';
-import { ConfigConfirmations } from '../failover/config-confirmations.js';
+import { LatestConfigCheck } from '../failover/latest-config-check.js';
 import {
   correctionFor,
   durableOrdering,
   mayCorrectNow,
   type CorrectionFacts,
-} from '../failover/corrections.js';
+} from '../failover/replica-role-corrections.js';
 import { describeReadiness } from '../failover/durable-readiness.js';
 import { NO_DISCLOSURE } from '../configuration/persistent-state.js';
-import { isFormed } from './durable-report.js';
+import { isFormed } from './durable-mode-info.js';
 import { parseInfo, type InfoReport } from './info-report.js';
 import type { MonitoredMaster } from './master.js';
 import { followMaster } from '../failover/role-commands.js';
-import { URGENT_INFO_MS, WATCHED_INFO_MS } from '../periods.js';
+import { URGENT_INFO_MS, WATCHED_INFO_MS } from '../timing-parameters.js';
 import { Replica } from './replica.js';
 import type { Sentinel } from '../sentinel.js';
 import type { ServerInstance } from './server-instance.js';
@@ -51,7 +51,7 @@ export type ReportContext = Pick<
 
 export class InfoHandler {
   /** A correction needs INFO from after the confirmation, because another sentinel may have made it meanwhile. */
-  readonly #confirmations = new ConfigConfirmations((replica) => this.requestInfo(replica));
+  readonly #confirmations = new LatestConfigCheck((replica) => this.requestInfo(replica));
 
   constructor(private readonly sentinel: ReportContext) {}
 

@@ -6,7 +6,7 @@
 import { fieldsOfValue, infoFields } from '../../client/info.js';
 import { parseDatasetReport, type DatasetReport } from '../history/dataset-report.js';
 import { parsePort } from './address.js';
-import { parseDurableReport, type DurableReport } from './durable-report.js';
+import { parseDurableReport, type DurableReport } from './durable-mode-info.js';
 
 export interface ListedReplica {
   readonly host: string;

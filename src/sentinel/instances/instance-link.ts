@@ -9,16 +9,16 @@
  */
 import { CommandLink, type ReplyCallback } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import type { PeerRole } from '../../failover/identity.js';
+import type { PeerRole } from '../../failover/node-ids.js';
 import { RefusedConnections } from '../../failover/refused-connections.js';
-import { Suspicion } from '../../failover/suspicion.js';
+import { FailureSuspicion } from '../../failover/failure-suspicion.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Network, Timers } from '../../base/platform/platform.js';
 import { isConnectionRefused } from '../../base/platform/system-errors.js';
 import { joinHostPort, type InstanceAddress } from './address.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
 import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
-import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../periods.js';
+import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../timing-parameters.js';
 import { TrackedAddress, type NameResolution } from './tracked-address.js';
 
 export interface InstanceLinkOwner {
@@ -101,7 +101,7 @@ function isAttemptDue({ link, nextAttemptMs }: Channel, nowMs: number): boolean 
 
 export class InstanceLink {
   readonly owners = new Set<InstanceLinkOwner>();
-  readonly suspicion: Suspicion;
+  readonly suspicion: FailureSuspicion;
   readonly refusals = new RefusedConnections();
   readonly target: TrackedAddress;
   readonly #dependencies: LinkDependencies;
@@ -130,7 +130,7 @@ export class InstanceLink {
       unresolved: () => this.#retryLookUp(),
     });
     this.#dependencies = dependencies;
-    this.suspicion = new Suspicion(nowMs);
+    this.suspicion = new FailureSuspicion(nowMs);
     this.#lastPingMs = nowMs;
     this.#lastReplyMs = nowMs;
     this.#lastMessageMs = nowMs;

@@ -4,7 +4,7 @@
  * Decisions are made elsewhere: an instance passes the events of its link on to its {@link InstanceWatcher}.
  */
 import type { ReplyCallback } from '../../client/command-link.js';
-import type { PeerReference, PeerRole } from '../../failover/identity.js';
+import type { PeerReference, PeerRole } from '../../failover/node-ids.js';
 import { announcedHost, type InstanceAddress } from './address.js';
 import type { InstanceLink, InstanceLinkOwner, PingResponse } from './instance-link.js';
 import type { Disclosure } from '../configuration/persistent-state.js';

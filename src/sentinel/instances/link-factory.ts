@@ -1,5 +1,5 @@
 /** Makes links to instances, with their credentials. Peers of several masters share one link. */
-import type { NodeId } from '../../failover/identity.js';
+import type { NodeId } from '../../failover/node-ids.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { sameAddress, type InstanceAddress } from './address.js';
 import type { MasterSettings } from '../configuration/master-settings.js';
@@ -28,7 +28,7 @@ export class LinkFactory {
       const peer = master.peers.get(runId);
       if (peer !== undefined && sameAddress(peer.address, address)) return peer.link;
     }
-    // The login follows the peer's proof (peer-logins.ts).
+    // The login follows the peer's proof (peer-authentication.ts).
     return this.#open(address, settings, { subscribes: false, credentials: () => null });
   }
 

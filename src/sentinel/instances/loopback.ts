@@ -1,5 +1,5 @@
 /** A loopback address leads to another server on each machine, so a sentinel must not give one to a remote replica. */
-import { isLocalMachineHost } from '../../base/platform/numeric-address.js';
+import { isLocalMachineHost } from '../../base/platform/ip-address.js';
 import type { InstanceAddress } from './address.js';
 import type { Instance } from './instance.js';
 

@@ -3,26 +3,26 @@
  * that is under way.
  */
 import { FailureAgreement, FailureReports } from '../../failover/failure-agreement.js';
-import { EarlySuspicion, UNPROVEN, type Verdict } from '../../failover/early-suspicion.js';
+import { EarlyFailureDetection, UNPROVEN, type Verdict } from '../../failover/early-failure-detection.js';
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
 import type { Election } from '../../failover/election.js';
-import type { NodeId } from '../../failover/identity.js';
-import type { Leadership } from '../../failover/leadership.js';
+import type { NodeId } from '../../failover/node-ids.js';
+import type { SentinelLeadership } from '../../failover/sentinel-leadership.js';
 import type { EligibilityLimits } from '../../failover/replica-ranking.js';
 import { isAddress, sameAddress, type InstanceAddress } from './address.js';
 import { earlier } from '../instance-scheduler.js';
 import { ReadinessLog } from '../failover/durable-readiness.js';
-import { GroupHistory } from '../history/group-history.js';
-import { MAX_LAG_FACTOR } from '../history/history-verdict.js';
+import { GroupDatasetHistory } from '../history/group-dataset-history.js';
+import { MAX_LAG_FACTOR } from '../history/dataset-history-verdict.js';
 import type { DisclosedConfiguration } from '../configuration/persistent-state.js';
 import type { MasterConfiguration } from '../configuration/configuration.js';
 import type { MasterSettings } from '../configuration/master-settings.js';
-import { isFormed, isStrangerTo, type DurableReport } from './durable-report.js';
+import { isFormed, isStrangerTo, type DurableReport } from './durable-mode-info.js';
 import type { InfoReport } from './info-report.js';
 import type { InstanceWatcher } from './instance.js';
 import type { InstanceLink } from './instance-link.js';
 import type { Peer } from './peer.js';
-import type { Periods } from '../periods.js';
+import type { Periods } from '../timing-parameters.js';
 import type { Replica } from './replica.js';
 import { ServerInstance } from './server-instance.js';
 
@@ -48,7 +48,7 @@ export class MonitoredMaster extends ServerInstance {
   configEpoch: Epoch = NO_EPOCH;
   readonly replicas = new Map<string, Replica>();
   readonly peers = new Map<NodeId, Peer>();
-  history = new GroupHistory();
+  history = new GroupDatasetHistory();
   /** The id of the durable group that this server was last seen to lead. */
   ledGroup: string | null = null;
   /** This server's durable-group report from when it became the monitored master. It may be from before its promotion. */
@@ -58,10 +58,10 @@ export class MonitoredMaster extends ServerInstance {
   readonly reports: FailureReports;
   /** ODOWN. */
   readonly agreement = new FailureAgreement('lapses');
-  readonly earlySuspicion = new EarlySuspicion();
+  readonly earlySuspicion = new EarlyFailureDetection();
   readonly election: Election;
   /** The failover that this sentinel leads; null without one. */
-  leadership: Leadership | null = null;
+  leadership: SentinelLeadership | null = null;
   /** Since when the master has reported a durable group that is too small to acknowledge writes. */
   private unformedSinceMs: number | null = null;
   /** The master that this server last reported; null if it reported the role master. */

@@ -1,7 +1,7 @@
 /** Another sentinel that watches the same master. */
 import type { Elector } from '../../failover/election-types.js';
 import { NO_EPOCH } from '../../failover/epoch.js';
-import type { NodeId } from '../../failover/identity.js';
+import type { NodeId } from '../../failover/node-ids.js';
 import type { Vote } from '../../failover/vote-ledger.js';
 import { Instance } from './instance.js';
 import type { InstanceLink } from './instance-link.js';
@@ -14,8 +14,8 @@ import type { MonitoredMaster } from './master.js';
 export type Protocol = Elector['protocol'];
 
 /**
- * `verified`: the sentinel has proved a password (peer-logins.ts), or if sentinels need none, a server has shown its connection
- * (sender-checks.ts). `unverified`: that evidence is missing. `assumed`: it is
+ * `verified`: the sentinel has proved a password (peer-authentication.ts), or if sentinels need none, a server has shown its connection
+ * (hello-sender-checks.ts). `unverified`: that evidence is missing. `assumed`: it is
  * from the configuration file, or from a time without `auth-pass`. `probation`: a server has shown the connection, but from another
  * address, as behind a NAT. If the id is stolen, its owner's hellos contradict the address soon; otherwise the sentinel becomes verified.
  */

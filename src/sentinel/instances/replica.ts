@@ -1,10 +1,10 @@
 /** A replica of a monitored master. */
-import type { ReplicaLinkReport } from '../../failover/early-suspicion.js';
+import type { ReplicaLinkReport } from '../../failover/early-failure-detection.js';
 import type { DurableReplicaInfo, ReplicaFacts } from '../../failover/replica-ranking.js';
-import { isLocalMachineHost } from '../../base/platform/numeric-address.js';
+import { isLocalMachineHost } from '../../base/platform/ip-address.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
-import { promotionOverride } from '../history/override-hints.js';
-import { CURRENT, mayPromote, type HistoryVerdict } from '../history/history-verdict.js';
+import { promotionOverride } from '../history/verdict-override-hints.js';
+import { CURRENT, mayPromote, type HistoryVerdict } from '../history/dataset-history-verdict.js';
 import { addressOf, isAddress, joinHostPort, type InstanceAddress } from './address.js';
 import type { InfoReport } from './info-report.js';
 import type { InstanceLink } from './instance-link.js';

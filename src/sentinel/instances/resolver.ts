@@ -1,7 +1,7 @@
 /** Resolves the hosts of addresses without blocking. Names are resolved only if `resolve-hostnames` is on. */
 import type { Logger } from '../../base/log/logger.js';
 import type { Network } from '../../base/platform/platform.js';
-import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import { isNumericAddress } from '../../base/platform/ip-address.js';
 import { addressOf, withIp, type InstanceAddress } from './address.js';
 import type { SentinelOptions } from '../configuration/configuration.js';
 

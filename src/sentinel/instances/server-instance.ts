@@ -1,8 +1,8 @@
 /** A master or a replica: an instance with INFO. */
 import type { DatasetReport } from '../history/dataset-report.js';
-import type { ServerRecord } from '../history/history-verdict.js';
+import type { ServerRecord } from '../history/dataset-history-verdict.js';
 import { Instance, type InstanceWatcher } from './instance.js';
-import type { DurableReport } from './durable-report.js';
+import type { DurableReport } from './durable-mode-info.js';
 import type { InfoReport } from './info-report.js';
 import type { InstanceLink } from './instance-link.js';
 

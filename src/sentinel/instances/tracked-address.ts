@@ -1,5 +1,5 @@
 /** The address of an instance, whose host name may come to resolve to another IP address. */
-import { isNumericAddress } from '../../base/platform/numeric-address.js';
+import { isNumericAddress } from '../../base/platform/ip-address.js';
 import type { InstanceAddress } from './address.js';
 import { STALE_NAME_MS } from './resolver.js';
 

@@ -5,19 +5,19 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { BackupError } from '../../../src/operations/backup/errors.js';
 import {
-  Follower,
+  ContinuousBackup,
   followerSettings,
-  FollowerReporter,
+  ContinuousBackupReporter,
 } from '../../../src/operations/backup/following/index.js';
-import type { FollowerSettings } from '../../../src/operations/backup/following/context.js';
-import type { FollowerEvent } from '../../../src/operations/backup/following/follower-reporter.js';
+import type { FollowerSettings } from '../../../src/operations/backup/following/continuous-backup-context.js';
+import type { FollowerEvent } from '../../../src/operations/backup/following/continuous-backup-reporter.js';
 import { openArchive, readArchive, readCatalog } from '../../../src/operations/backup/format/catalog.js';
 import { planRestore, readSteps } from '../../../src/operations/backup/format/restore-plan.js';
 import { readSnapshot } from '../../../src/operations/backup/format/snapshots.js';
-import { timelineOf } from '../../../src/operations/backup/format/timeline.js';
+import { timelineOf } from '../../../src/operations/backup/format/restore-point-timeline.js';
 import { openLocation, type BackupLocation } from '../../../src/operations/backup/backup-location.js';
-import { replayTest } from '../../../src/operations/backup/restoring/stream-commands.js';
-import { findMasters, type Source } from '../../../src/operations/backup/taking/masters.js';
+import { replayTest } from '../../../src/operations/backup/restoring/replayable-commands.js';
+import { findMasters, type Source } from '../../../src/operations/backup/taking/source-masters.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
 import { withStorage } from '../../../src/base/platform/node/storage/index.js';
 import { requestOf } from '../../../src/base/resp/command-writer.js';
@@ -71,10 +71,10 @@ async function startFollower(
   });
   const { archive } = await openArchive(machine, location, masters.description);
   const events: FollowerEvent[] = [];
-  const notes = new FollowerReporter((event) => events.push(event));
+  const notes = new ContinuousBackupReporter((event) => events.push(event));
   const ending = new AbortController();
   const context = { ...followerSettings(128), ...settings, machine, masters, location, archive, notes };
-  const running = new Follower(context).run(ending.signal).finally(() => masters.close());
+  const running = new ContinuousBackup(context).run(ending.signal).finally(() => masters.close());
   const stop = () => (ending.abort(), running);
   stops.push(stop);
   return {

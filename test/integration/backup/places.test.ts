@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { inParallel } from '../../../src/base/platform/in-parallel.js';
+import { inParallel } from '../../../src/base/platform/concurrent-map.js';
 import {
   openLocation,
   readAll,

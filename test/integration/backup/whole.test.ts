@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readCatalog } from '../../../src/operations/backup/format/catalog.js';
-import { timelineOf } from '../../../src/operations/backup/format/timeline.js';
+import { timelineOf } from '../../../src/operations/backup/format/restore-point-timeline.js';
 import { openLocation } from '../../../src/operations/backup/backup-location.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
 import { withStorage } from '../../../src/base/platform/node/storage/index.js';

@@ -1,6 +1,6 @@
 /** Makes a mistake of the catalogue with real processes, and compares each claim of `vedette status` with what these processes do. */
 import { test } from 'vitest';
-import { leadCauseOf } from '../../../src/operations/monitoring/headline.js';
+import { leadCauseOf } from '../../../src/operations/monitoring/status-headline.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
 import { addressOf, vedette } from '../../support/monitoring.js';
 import { oracleEngine } from '../../support/oracles.js';

@@ -7,10 +7,10 @@
  * those of one restore point.
  */
 import { BackupError } from '../../../src/operations/backup/errors.js';
-import { deleteLost } from '../../../src/operations/backup/following/lost-data-deletion.js';
+import { deleteLost } from '../../../src/operations/backup/following/lost-dataset-backup-deletion.js';
 import { readCatalog } from '../../../src/operations/backup/format/catalog.js';
-import { sparedLosses } from '../../../src/operations/backup/format/lineage.js';
-import { timelineOf } from '../../../src/operations/backup/format/timeline.js';
+import { sparedLosses } from '../../../src/operations/backup/format/dataset-lineage.js';
+import { timelineOf } from '../../../src/operations/backup/format/restore-point-timeline.js';
 import { datasetsIn } from '../../../src/operations/backup/listing/datasets.js';
 import { abandonRestore } from '../../../src/operations/backup/restoring/abandoned-restore.js';
 import { RestoreError } from '../../../src/operations/backup/restoring/errors.js';

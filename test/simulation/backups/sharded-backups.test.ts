@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { parseMemberName, shardPorts } from '../../../src/member/model/member-list.js';
 import { readCatalog } from '../../../src/operations/backup/format/catalog.js';
-import { sparedLosses } from '../../../src/operations/backup/format/lineage.js';
+import { sparedLosses } from '../../../src/operations/backup/format/dataset-lineage.js';
 import { slotSetOf } from '../../../src/operations/backup/slot-owners.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { MemoryBackupLocation } from '../../support/memory-backup-location.js';

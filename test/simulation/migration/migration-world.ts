@@ -5,7 +5,7 @@ import type { SimulatedWorld } from '../../simulator/world/simulated-world.js';
 import { requestOf } from '../../../src/base/resp/command-writer.js';
 import type { MigrationContext, MigrationEvent } from '../../../src/operations/migration/context.js';
 import { Cutover } from '../../../src/operations/migration/cutover.js';
-import { MigrationFollower } from '../../../src/operations/migration/follow.js';
+import { MigrationFollower } from '../../../src/operations/migration/migration-follower.js';
 import { Rollback } from '../../../src/operations/migration/rollback.js';
 import { MigrationSide } from '../../../src/operations/migration/migration-side.js';
 import { basicServerLines, SERVER_PORT } from '../../simulator/world/simulated-sentinels.js';

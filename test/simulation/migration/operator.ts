@@ -1,7 +1,7 @@
 /** Runs the real steps of `vedette migrate` as processes in virtual time, and checks the rules while time passes. */
 import { setImmediate } from 'node:timers/promises';
 import type { MigrateFlags, Step } from '../../../src/apps/vedette/migrate/migrate-flags.js';
-import { runStep } from '../../../src/apps/vedette/migrate/steps.js';
+import { runStep } from '../../../src/apps/vedette/migrate/run-migration-step.js';
 import { ScriptedTerminal } from '../../support/scripted-terminal.js';
 import type { Deployments } from './deployments.js';
 import { Violation, type Invariants } from './invariants.js';

@@ -5,7 +5,7 @@
  * A server that is down or cut off takes no step, and a lost message is a step that is not taken. A master never forgets an
  * acknowledgement, because that may arrive after its sender has restarted or has voted for another server.
  */
-import { allMembers, hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
+import { allMembers, hasMember, type GroupRecord } from '../../../src/failover/durable/membership-record.js';
 import { compareHistories } from '../../../src/failover/durable/history-position.js';
 import type { Condition, Policy, Rules } from './rules.js';
 import {

@@ -1,8 +1,8 @@
 /** The product's rules, applied to the model's servers. One of them can be taken out. */
 import type { VoterStatus } from '../../../src/failover/durable/voter-status.js';
-import type { MemberDeclaration } from '../../../src/failover/durable/declaration.js';
-import { successorRecord } from '../../../src/failover/durable/first-record.js';
-import { allMembers, hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
+import type { MemberDeclaration } from '../../../src/failover/durable/member-declaration.js';
+import { successorRecord } from '../../../src/failover/durable/initial-membership-record.js';
+import { allMembers, hasMember, type GroupRecord } from '../../../src/failover/durable/membership-record.js';
 import { NO_HISTORY, storedTerm } from '../../../src/failover/durable/history-position.js';
 import { isClaimTrue, type DurabilityClaim } from '../../../src/failover/durable/durability-claim.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
@@ -13,7 +13,7 @@ import {
   type VoterChoice,
 } from '../../../src/failover/durable/membership-change.js';
 import { declaredVoters } from '../../../src/failover/durable/policies/declared-voters.js';
-import { guessedVoters } from '../../../src/failover/durable/policies/guessed-voters.js';
+import { guessedVoters } from '../../../src/failover/durable/policies/inferred-voters.js';
 import { VOTER_POLICY } from '../../../src/failover/durable/policies/voter-policy.js';
 import {
   hasQuorum,
@@ -21,7 +21,7 @@ import {
   requirementsOf,
   type Confirmations,
 } from '../../../src/failover/durable/quorum.js';
-import type { LogFacts, ServerFacts } from '../../../src/failover/durable/machine-types.js';
+import type { LogFacts, ServerFacts } from '../../../src/failover/durable/state-machine-types.js';
 import { decideElection } from '../../../src/failover/durable/election-rule.js';
 import { SHORT_ABSENCE_MS } from '../../../src/failover/durable/timeouts.js';
 import { newWitness, witnessAfter, witnessStatus } from '../../../src/failover/durable/witness.js';

@@ -1,5 +1,9 @@
 /** The abstract state of a durable group. Equal records and equal servers are one object, so a state is a few numbers. */
-import type { GroupMember, GroupRecord, Membership } from '../../../src/failover/durable/group-record.js';
+import type {
+  GroupMember,
+  GroupRecord,
+  Membership,
+} from '../../../src/failover/durable/membership-record.js';
 import type { HistoryPosition } from '../../../src/failover/durable/history-position.js';
 import { NO_MEMBER, type MemberId, type Term } from '../../../src/failover/durable/term.js';
 

@@ -4,7 +4,7 @@ import { NodeRediscovery } from '../../../src/cluster/node-rediscovery.js';
 import { LocalRole } from '../../../src/cluster/local-role.js';
 import type { KnownNode } from '../../../src/cluster/view/node.js';
 import { SentinelRequests } from '../../../src/replication/switchover/sentinel-requests.js';
-import { Successors } from '../../../src/replication/switchover/successors.js';
+import { SuccessorCandidates } from '../../../src/replication/switchover/successor-candidates.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
 import { Reinstatement } from '../../../src/sentinel/failover/master-reinstatement.js';
 import { Peer } from '../../../src/sentinel/instances/peer.js';
@@ -101,7 +101,7 @@ testMutations([
     apply: () =>
       all(
         patch(ReplicaSession, 'hasApplied', () => () => true),
-        patch(Successors, 'accepts', () => () => true),
+        patch(SuccessorCandidates, 'accepts', () => () => true),
         patch(SentinelRequests, 'isSettled', () => () => true),
       ),
     plan: laggingHandOver,

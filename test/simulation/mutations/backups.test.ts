@@ -1,6 +1,6 @@
 /** Deliberate faults in backups and restores. The seeds in ../backups/ are the controls. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ManagedDataset } from '../../../src/instance/administration/managed-dataset.js';
+import { ManagedDatasetIdentity } from '../../../src/instance/administration/managed-dataset-identity.js';
 import { ServerRestore } from '../../../src/operations/backup/restoring/server-restore.js';
 import type * as Comparison from '../../../src/replication/dataset/dataset-comparison.js';
 import { CarelessBackups } from '../backups/careless-backups.js';
@@ -40,7 +40,7 @@ const MUTATIONS: Record<string, [rule: string, apply: () => Patch[]]> = {
   'a restore starts no branch': [
     'last-copy',
     () =>
-      patch(ManagedDataset, 'requestBranch' as 'refusal', () => (client) => {
+      patch(ManagedDatasetIdentity, 'requestBranch' as 'refusal', () => (client) => {
         client.reply.ok();
         return null;
       }),

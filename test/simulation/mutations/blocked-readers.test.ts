@@ -1,5 +1,5 @@
 /** Deliberate faults in the way in which a proxy sends a blocked XREAD again. */
-import { Job } from '../../../src/proxy/cluster/commands/job.js';
+import { MultiStepCommand } from '../../../src/proxy/cluster/commands/multi-step-command.js';
 import type { Part } from '../../../src/proxy/cluster/order/command-part.js';
 import { BlockedCommand } from '../../../src/proxy/state/blocked-command.js';
 import type { Fault } from '../../simulator/faults/fault.js';
@@ -52,10 +52,10 @@ testMutations([
     apply: () =>
       all(
         patch(
-          Job,
+          MultiStepCommand,
           'endWith',
           (original) =>
-            function (this: Job, part: Part) {
+            function (this: MultiStepCommand, part: Part) {
               part.replacement = null;
               original.call(this, part);
             },

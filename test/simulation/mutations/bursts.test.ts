@@ -1,5 +1,5 @@
 /** Deliberate faults after which the bare servers of a durable group do not get over a burst of faults. */
-import { CatchUp } from '../../../src/failover/durable/catch-up.js';
+import { CandidateCatchUp } from '../../../src/failover/durable/candidate-catch-up.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
 import { Reinstatement } from '../../../src/sentinel/failover/master-reinstatement.js';
@@ -27,7 +27,7 @@ function onSlowDisks(burst: Omit<Burst, 'seed' | 'slowestSyncMs'>): (seed: strin
 testMutationsWith(runBurst, [
   {
     name: 'no server of a directed group gets the last writes of a replica with priority 0',
-    apply: () => patch(CatchUp, 'onElectionLost', () => () => undefined),
+    apply: () => patch(CandidateCatchUp, 'onElectionLost', () => () => undefined),
     plan: onSlowDisks({
       shape: 'directed',
       fsync: 'everysec',

@@ -1,8 +1,8 @@
 /** Faults in the steps of an operator, and in what the members do after them. */
-import { Screen } from '../../../src/apps/vedette/screen.js';
+import { OutputPrinter } from '../../../src/apps/vedette/output-printer.js';
 import { BasePolicy } from '../../../src/failover/durable/policies/base-policy.js';
-import { LayoutController } from '../../../src/member/controllers/layout-controller.js';
-import { abandonedMachines, decideForcing } from '../../../src/member/decisions/forced-layout.js';
+import { ShardLayoutController } from '../../../src/member/controllers/shard-layout-controller.js';
+import { abandonedMachines, decideForcing } from '../../../src/member/decisions/forced-shard-layout.js';
 import { Supervisor } from '../../../src/member/supervision/supervisor.js';
 import { ServerRestore } from '../../../src/operations/backup/restoring/server-restore.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
@@ -64,10 +64,10 @@ testMutations([
     name: 'accept-loss does not name the slots that it gives up',
     apply: () =>
       patch(
-        Screen,
+        OutputPrinter,
         'line',
         (original) =>
-          function (this: Screen, text = '') {
+          function (this: OutputPrinter, text = '') {
             original.call(this, text.replace(/all keys of slots [\d, -]+/, 'the last writes'));
           },
       ),
@@ -82,10 +82,10 @@ testMutations([
     name: 'members replace a layout without its majority, and without an operator',
     apply: () =>
       patch(
-        LayoutController,
+        ShardLayoutController,
         'reconcile',
         (original) =>
-          function (this: LayoutController, groupView, layout) {
+          function (this: ShardLayoutController, groupView, layout) {
             if (abandonedMachines(groupView, layout).length > 0)
               this.request(
                 (view, now) => decideForcing(view, now, layout.version + 1),

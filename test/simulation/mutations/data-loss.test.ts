@@ -1,11 +1,11 @@
 /** Deliberate faults in `data-loss-guards`. */
 import { ReplicaMigration } from '../../../src/cluster/replica-migration.js';
 import { DataLossGuard } from '../../../src/replication/data-loss-guard/data-loss-guard.js';
-import type { MasterReport } from '../../../src/replication/data-loss-guard/master-report.js';
-import { RescueFiles } from '../../../src/replication/data-loss-guard/rescue-files.js';
-import type { ResyncVerdict } from '../../../src/replication/data-loss-guard/resync-verdict.js';
+import type { MasterReport } from '../../../src/replication/data-loss-guard/master-dataset-report.js';
+import { DiscardedDataFiles } from '../../../src/replication/data-loss-guard/discarded-data-files.js';
+import type { ResyncVerdict } from '../../../src/replication/data-loss-guard/resync-safety-verdict.js';
 import { FailoverRunner } from '../../../src/sentinel/failover/failover-runner.js';
-import { HistoryChecks } from '../../../src/sentinel/history/history-checks.js';
+import { DatasetHistoryChecks } from '../../../src/sentinel/history/dataset-history-checks.js';
 import { Replica } from '../../../src/sentinel/instances/replica.js';
 import { DECIDERS } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
@@ -107,13 +107,13 @@ testMutations([
   },
   {
     name: 'a former master does not save the writes that the failover discards',
-    apply: () => patch(RescueFiles, 'saveTail', () => (_source, _offset, done) => done(null)),
+    apply: () => patch(DiscardedDataFiles, 'saveTail', () => (_source, _offset, done) => done(null)),
     plan: isolatedMasterScenario,
     rules: ['kept-writes'],
   },
   {
     name: 'a replica without sentinels follows an empty master, and does not save its data',
-    apply: () => patch(RescueFiles, 'saveSnapshot', () => (_doubt, done) => done(null)),
+    apply: () => patch(DiscardedDataFiles, 'saveSnapshot', () => (_doubt, done) => done(null)),
     plan: (seed) => replicationScenario(seed, [at(2000, 100, { kind: 'replacement', target: 'server-1' })]),
     rules: ['kept-writes'],
   },
@@ -129,7 +129,7 @@ testMutations([
     apply: () =>
       all(
         patchGetter(Replica, 'isOutsider', () => false),
-        patch(HistoryChecks, 'mayReconfigure', () => () => true),
+        patch(DatasetHistoryChecks, 'mayReconfigure', () => () => true),
       ),
     plan: reusedAddressScenario,
     rules: ['unrelated-group'],

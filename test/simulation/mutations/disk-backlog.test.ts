@@ -1,10 +1,10 @@
 /** Deliberate faults in the use of the log as a backlog. */
 import { BacklogCursor } from '../../../src/replication/backlog.js';
 import { DiskBacklog } from '../../../src/replication/disk-backlog/disk-backlog.js';
-import { SpanDecoder } from '../../../src/replication/disk-backlog/span-decoder.js';
-import { EditWriter } from '../../../src/replication/disk-backlog/stream-edits.js';
+import { AofSpanDecoder } from '../../../src/replication/disk-backlog/aof-span-decoder.js';
+import { EditWriter } from '../../../src/replication/disk-backlog/aof-to-replication-edits.js';
 import { History } from '../../../src/replication/history.js';
-import { forksOf } from '../../../src/replication/identity.js';
+import { forksOf } from '../../../src/replication/ids-and-offsets.js';
 import { at, replicationScenario } from '../../simulator/scenarios/scenarios.js';
 import { simulate, testMutations, testMutationsWith } from './mutation.js';
 import { patch } from './patch.js';
@@ -110,10 +110,10 @@ testMutations([
 /** The disk changes a key in each block that is read for a replica. */
 const simulateWithDamage: typeof simulate = async (plan) => {
   const [damage] = patch(
-    SpanDecoder,
+    AofSpanDecoder,
     'feed',
     (original) =>
-      function (this: SpanDecoder, bytes) {
+      function (this: AofSpanDecoder, bytes) {
         original.call(this, Buffer.from(bytes.latin1Slice().replaceAll('split', 'splat'), 'latin1'));
       },
   );
@@ -127,7 +127,7 @@ const simulateWithDamage: typeof simulate = async (plan) => {
 testMutationsWith(simulateWithDamage, [
   {
     name: 'a damaged increment is sent',
-    apply: () => patch(SpanDecoder, 'isConfirmed', () => () => true),
+    apply: () => patch(AofSpanDecoder, 'isConfirmed', () => () => true),
     plan: absence,
     rules: ['stream-prefix'],
   },

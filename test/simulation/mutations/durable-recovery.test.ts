@@ -1,8 +1,8 @@
 /** Deliberate faults in the way that a durable group gets a master again. */
 import { MasterHealth } from '../../../src/cluster/master-health.js';
-import { CatchUp } from '../../../src/failover/durable/catch-up.js';
+import { CandidateCatchUp } from '../../../src/failover/durable/candidate-catch-up.js';
 import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
-import { allMembers } from '../../../src/failover/durable/group-record.js';
+import { allMembers } from '../../../src/failover/durable/membership-record.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
 import { lastWritesAtPriorityZeroScenario } from '../../simulator/scenarios/durable-scenarios.js';
@@ -18,7 +18,7 @@ import { patch, wrapGetter } from './patch.js';
 testMutations([
   {
     name: 'no candidate copies the last writes from a replica that must not take over',
-    apply: () => patch(CatchUp, 'onElectionLost', () => () => undefined),
+    apply: () => patch(CandidateCatchUp, 'onElectionLost', () => () => undefined),
     plan: lastWritesAtPriorityZeroScenario,
     rules: ['availability'],
   },

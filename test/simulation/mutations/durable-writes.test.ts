@@ -1,16 +1,16 @@
 /** Deliberate faults in durable groups. Each one breaks a rule that keeps acknowledged writes and reads correct. */
 import { isSameAddress } from '../../../src/failover/durable/addresses.js';
 import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
-import { hasMember } from '../../../src/failover/durable/group-record.js';
+import { hasMember } from '../../../src/failover/durable/membership-record.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
-import { SaveProgress } from '../../../src/failover/durable/save-progress.js';
+import { StateSaveTracker } from '../../../src/failover/durable/state-save-tracker.js';
 import { NO_TERM } from '../../../src/failover/durable/term.js';
 import { Voter } from '../../../src/failover/durable/voter.js';
-import { AcknowledgedStream } from '../../../src/replication/group/acknowledged-stream.js';
+import { WriteQuorumWait } from '../../../src/replication/group/write-quorum-wait.js';
 import { ReadLease } from '../../../src/replication/group/read-lease.js';
 import { MemberOffsets } from '../../../src/replication/group/member-offsets.js';
-import { UnconfirmedKeys } from '../../../src/replication/group/unconfirmed-keys.js';
-import { HeldReplies } from '../../../src/engine/server/clients/held-replies.js';
+import { UncommittedWriteKeys } from '../../../src/replication/group/uncommitted-write-keys.js';
+import { RepliesAwaitingDurability } from '../../../src/engine/server/clients/replies-awaiting-durability.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
 import { Acknowledger } from '../../../src/replication/replica/acknowledger.js';
 import {
@@ -105,7 +105,7 @@ testMutations([
   },
   {
     name: 'with appendfsync always a read does not wait for the writes of its key',
-    apply: () => patch(UnconfirmedKeys, 'onPropagated', () => () => undefined),
+    apply: () => patch(UncommittedWriteKeys, 'onPropagated', () => () => undefined),
     plan: powerLossDuringBatchesScenario,
     timings: 15,
     rules: ['linearizable'],
@@ -114,10 +114,10 @@ testMutations([
     name: 'with appendfsync always a read of confirmed data needs no lease',
     apply: () =>
       patch(
-        HeldReplies,
+        RepliesAwaitingDurability,
         'mustHold',
         (original) =>
-          function (this: HeldReplies, client) {
+          function (this: RepliesAwaitingDurability, client) {
             client.needsLease = false;
             return original.call(this, client);
           },
@@ -256,10 +256,10 @@ testMutations([
     name: 'the replies of a replaced master are sent',
     apply: () =>
       patch(
-        AcknowledgedStream,
+        WriteQuorumWait,
         'stop',
         () =>
-          function (this: AcknowledgedStream) {
+          function (this: WriteQuorumWait) {
             this['server'].heldReplies.update(null);
           },
       ),
@@ -308,10 +308,10 @@ testMutations([
     name: 'a failed write of the group file counts',
     apply: () =>
       patch(
-        SaveProgress,
+        StateSaveTracker,
         'endWrite',
         (original) =>
-          function (this: SaveProgress, _hasSucceeded, nowMs) {
+          function (this: StateSaveTracker, _hasSucceeded, nowMs) {
             original.call(this, true, nowMs);
           },
       ),

@@ -4,10 +4,10 @@ import { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import { NodesStore } from '../../../src/cluster/nodes-file/store.js';
 import { FailureAgreement } from '../../../src/failover/failure-agreement.js';
 import { Election } from '../../../src/failover/election.js';
-import { Leadership } from '../../../src/failover/leadership.js';
+import { SentinelLeadership } from '../../../src/failover/sentinel-leadership.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
 import { FileSystem } from '../../../src/base/platform/virtual/disk/file-system.js';
-import { GroupLineage } from '../../../src/sentinel/history/group-lineage.js';
+import { ReplicationIdLineage } from '../../../src/sentinel/history/replication-id-lineage.js';
 import { ConfigurationStore } from '../../../src/sentinel/configuration/configuration-store.js';
 import {
   at,
@@ -143,10 +143,10 @@ testMutations([
     name: 'the replica with the least data is promoted',
     apply: () =>
       patch(
-        Leadership,
+        SentinelLeadership,
         'step',
         (original) =>
-          function (this: Leadership, input, nowMs, around) {
+          function (this: SentinelLeadership, input, nowMs, around) {
             const replicas = around.replicas.map((replica) => ({ ...replica, offset: -replica.offset }));
             return original.call(this, input, nowMs, { ...around, replicas });
           },
@@ -163,10 +163,10 @@ testMutations([
     name: 'a leader takes the replica with the least data for one that has taken over',
     apply: () =>
       patch(
-        Leadership,
+        SentinelLeadership,
         'step',
         (original) =>
-          function (this: Leadership, input, nowMs, around) {
+          function (this: SentinelLeadership, input, nowMs, around) {
             const successor =
               around.replicas.toSorted((a, b) => Number(a.offset - b.offset)).at(0)?.name ?? null;
             return original.call(this, input, nowMs, { ...around, successor });
@@ -189,7 +189,7 @@ testMutations([
   },
   {
     name: 'a sentinel does not distinguish the data of different groups',
-    apply: () => patch(GroupLineage, 'generationOf', () => () => 1),
+    apply: () => patch(ReplicationIdLineage, 'generationOf', () => () => 1),
     // The guards would refuse that replica for a second reason.
     plan: (seed) => ({ ...otherGroupScenario(seed), unguarded: 'all' }),
     timings: 3,

@@ -1,7 +1,7 @@
 /** Deliberate faults in the handling of files and of snapshots that a replica cannot load. */
-import { Eligibility } from '../../../src/cluster/eligibility.js';
+import { FailoverEligibility } from '../../../src/cluster/failover-eligibility.js';
 import { RewriteScheduler } from '../../../src/engine/persistence/aof/rewrite-scheduler.js';
-import { DatasetLoss } from '../../../src/engine/persistence/dataset-loss.js';
+import { DiscardedDatasetState } from '../../../src/engine/persistence/discarded-dataset-state.js';
 import { Saving } from '../../../src/engine/persistence/saving.js';
 import {
   TemporaryFile,
@@ -133,13 +133,13 @@ testMutations([
   },
   {
     name: 'a replica does not say that it has lost its dataset',
-    apply: () => patch(DatasetLoss, 'begin', () => () => undefined),
+    apply: () => patch(DiscardedDatasetState, 'begin', () => () => undefined),
     plan: preferredLosesData,
     rules: ['lost-replica'],
   },
   {
     name: 'a cluster replica that has lost its dataset stands for election',
-    apply: () => patch(Eligibility, 'blocker', () => () => null),
+    apply: () => patch(FailoverEligibility, 'blocker', () => () => null),
     plan: onlyReplicaLosesData,
     rules: ['lost-replica'],
   },

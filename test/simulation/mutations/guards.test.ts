@@ -3,7 +3,7 @@ import { Persistence } from '../../../src/engine/persistence/persistence.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
-import { LostInstances } from '../../../src/sentinel/lost-instances.js';
+import { StaleInstanceReaper } from '../../../src/sentinel/stale-instance-reaper.js';
 import { clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, patchGetter } from './patch.js';
@@ -48,7 +48,7 @@ function minorityWithServers(seed: string): Plan {
 testMutations([
   {
     name: 'sentinels forget all others that they do not reach',
-    apply: () => patch(LostInstances, 'isStale' as never, () => (() => true) as never),
+    apply: () => patch(StaleInstanceReaper, 'isStale' as never, () => (() => true) as never),
     plan: minorityWithServers,
     timings: 2,
     rules: ['election-majority'],

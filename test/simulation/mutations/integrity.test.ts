@@ -3,10 +3,10 @@ import { at } from '../../simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { FileChecksums } from '../../../src/engine/persistence/aof/file-checksums.js';
 import { AofTail } from '../../../src/engine/persistence/aof/aof-tail.js';
-import { WatermarkFile } from '../../../src/engine/persistence/aof/watermark.js';
+import { WatermarkFile } from '../../../src/engine/persistence/aof/fsync-watermark.js';
 import { FingerprintWalk } from '../../../src/engine/persistence/fingerprint/fingerprint-walk.js';
 import { ValueHasher } from '../../../src/engine/persistence/fingerprint/value-hasher.js';
-import { HistoryOffer } from '../../../src/failover/durable/history-offer.js';
+import { RewindPoints } from '../../../src/failover/durable/rewind-points.js';
 import { FingerprintComparison } from '../../../src/replication/consistency/fingerprint-comparison.js';
 import { Consistency } from '../../../src/replication/consistency/consistency.js';
 import { CheckedGroup } from '../../support/checked-group.js';
@@ -140,7 +140,7 @@ const MUTATIONS = [
   [
     'a rewind takes acknowledged writes for unacknowledged ones',
     'last-copy-kept',
-    () => patch(HistoryOffer, 'lacksAcknowledged', () => () => false),
+    () => patch(RewindPoints, 'lacksAcknowledged', () => () => false),
   ],
   [
     'a rewind leaves the watermark',

@@ -3,8 +3,8 @@ import type { FileHandle } from '../../../src/base/platform/platform.js';
 import { AofAppender } from '../../../src/engine/persistence/aof/aof-appender.js';
 import { Journal } from '../../../src/engine/persistence/aof/journal/journal.js';
 import { AofDirectory } from '../../../src/engine/persistence/aof/aof-directory.js';
-import { FailedSyncs } from '../../../src/engine/persistence/aof/recovery/failed-syncs.js';
-import { IncrementCopy } from '../../../src/engine/persistence/aof/recovery/increment-copy.js';
+import { FailedFsyncs } from '../../../src/engine/persistence/aof/recovery/failed-fsyncs.js';
+import { IncrementalFileCopy } from '../../../src/engine/persistence/aof/recovery/incremental-file-copy.js';
 import { JournalReplay } from '../../../src/engine/persistence/aof/recovery/journal-replay.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import type { Plan, PlannedMembers, ServedPlan } from '../../simulator/plan/plan.js';
@@ -137,13 +137,13 @@ testMutations([
   })),
   {
     name: 'a failed fsync is not recorded for the next process',
-    apply: () => patch(FailedSyncs, 'record', () => (_sequence, _syncedBytes, done) => done()),
+    apply: () => patch(FailedFsyncs, 'record', () => (_sequence, _syncedBytes, done) => done()),
     plan: rebootAfterFailedSync('aof-always'),
     rules: RULES,
   },
   {
     name: 'the next process keeps a file whose fsync has failed',
-    apply: () => patch(IncrementCopy, 'run', () => (done) => done(null)),
+    apply: () => patch(IncrementalFileCopy, 'run', () => (done) => done(null)),
     plan: rebootAfterFailedSync('aof-always'),
     rules: RULES,
   },

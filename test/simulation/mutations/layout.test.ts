@@ -1,6 +1,6 @@
 /** Faults in the members' agreement on a layout. */
-import { LayoutController } from '../../../src/member/controllers/layout-controller.js';
-import { withVoters } from '../../../src/member/decisions/layout-consensus.js';
+import { ShardLayoutController } from '../../../src/member/controllers/shard-layout-controller.js';
+import { withVoters } from '../../../src/member/decisions/shard-layout-consensus.js';
 import { LayoutHistory } from '../../simulator/checkers/layout-history.js';
 import { carelessClusterScenario, stepAt } from '../../simulator/scenarios/careless-scenarios.js';
 import { formed, LIMIT_MS } from '../../support/served-calls.js';
@@ -30,10 +30,10 @@ testMutationsWith(changeBesideNewDisk, [
     name: 'a member with a new disk votes on the layout as if it remembered its promises',
     apply: () =>
       patch(
-        LayoutController,
+        ShardLayoutController,
         'reconcile',
         (original) =>
-          function (this: LayoutController, groupView, layout) {
+          function (this: ShardLayoutController, groupView, layout) {
             original.call(this, groupView, withVoters(layout, groupView.all));
           },
       ),
@@ -46,7 +46,7 @@ testMutations([
   {
     name: 'members with --cluster drop an unlisted shard before its slots have moved',
     apply: () =>
-      patch(LayoutController, 'lastingFacts' as 'reconcile', () => (_, { shards }) => ({
+      patch(ShardLayoutController, 'lastingFacts' as 'reconcile', () => (_, { shards }) => ({
         drained: shards,
         silent: [],
       })),

@@ -1,9 +1,9 @@
 /** Deliberate faults in the ledger and in the order of changes. Drawn runs are too short for these, so other checks find them. */
 import fc from 'fast-check';
-import { ChangeLog } from '../../../src/instance/administration/change-log.js';
-import { ChangeQueue } from '../../../src/member/access/change-queue.js';
-import { ConfigFiles } from '../../../src/member/access/config-files.js';
-import { Ledger } from '../../../src/member/access/ledger.js';
+import { ConfigChangeLog } from '../../../src/instance/administration/config-change-log.js';
+import { ConfigChangeQueue } from '../../../src/member/access/config-change-queue.js';
+import { ConfigFilePrecedence } from '../../../src/member/access/config-file-precedence.js';
+import { ConfigLedger } from '../../../src/member/access/config-ledger.js';
 import { PASSWORD } from '../../simulator/serve/served-world.js';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { configFollowsModel, ledgersConverge } from '../../support/ledgers.js';
@@ -48,17 +48,17 @@ testMutationsWith<Rule>(
   [
     {
       name: 'the leader lets all servers make changes at once',
-      apply: () => patch(ChangeQueue, 'hasTurn', () => () => true),
+      apply: () => patch(ConfigChangeQueue, 'hasTurn', () => () => true),
       ...breaking('order'),
     },
     {
       name: 'a member that has missed a forgotten deletion gets only the later changes',
       apply: () =>
         patch(
-          ChangeLog,
+          ConfigChangeLog,
           'after',
           (original) =>
-            function (this: ChangeLog, sequence) {
+            function (this: ConfigChangeLog, sequence) {
               return { ...original.call(this, sequence), isPartial: true };
             },
         ),
@@ -68,10 +68,10 @@ testMutationsWith<Rule>(
       name: 'a member takes forgotten users from an old disk',
       apply: () =>
         patch(
-          ChangeLog,
+          ConfigChangeLog,
           'merge',
           (original) =>
-            function (this: ChangeLog, changes, sequence) {
+            function (this: ConfigChangeLog, changes, sequence) {
               return original.call(
                 this,
                 { ...changes, horizon: Math.max(this.horizon, changes.horizon) },
@@ -85,10 +85,10 @@ testMutationsWith<Rule>(
       name: 'a command overrides only the file of its own member',
       apply: () =>
         patch(
-          ConfigFiles,
+          ConfigFilePrecedence,
           'recordCommands',
           (original) =>
-            function (this: ConfigFiles, _members, assignments) {
+            function (this: ConfigFilePrecedence, _members, assignments) {
               original.call(this, null, assignments);
             },
         ),
@@ -98,10 +98,10 @@ testMutationsWith<Rule>(
       name: 'members do not tell each other their files',
       apply: () =>
         patch(
-          Ledger,
+          ConfigLedger,
           'recordFile',
           (original) =>
-            function (this: Ledger, files, added) {
+            function (this: ConfigLedger, files, added) {
               original.call(
                 this,
                 files,

@@ -1,7 +1,7 @@
 /** Deliberate faults in the messages that servers keep for a proxy's subscribers, and in the proxy's use of them. */
 import { ShardMap } from '../../../src/proxy/cluster/map/shard-map.js';
 import { MessageOrder } from '../../../src/proxy/cluster/messages/message-order.js';
-import { MessagePosition } from '../../../src/proxy/messages/message-position.js';
+import { PubSubBacklogPosition } from '../../../src/proxy/messages/pubsub-backlog-position.js';
 import { ProxySubscribers } from '../../../src/instance/sessions/messages/proxy-subscribers.js';
 import { MessageBacklog } from '../../../src/instance/sessions/messages/message-backlog.js';
 import { MessageBacklogController } from '../../../src/instance/sessions/messages/backlog-controller.js';
@@ -110,7 +110,7 @@ testMutations([
   },
   {
     name: 'a proxy does not count the messages after its place',
-    apply: () => patch(MessagePosition, 'count', () => () => undefined),
+    apply: () => patch(PubSubBacklogPosition, 'count', () => () => undefined),
     plan: lostMaster,
     rules: RULES,
   },

@@ -3,19 +3,19 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Propagation } from '../../../src/engine/server/dispatch/propagation.js';
 import { MigrationTarget } from '../../../src/instance/migration/migration-target.js';
 import type { MigrationContext } from '../../../src/operations/migration/context.js';
-import { CopyGuard } from '../../../src/operations/migration/copying/copy-guard.js';
+import { FullResyncGuard } from '../../../src/operations/migration/copying/full-resync-guard.js';
 import { ShardCopier } from '../../../src/operations/migration/copying/shard-copier.js';
 import { SourceIdentity } from '../../../src/operations/migration/source-identity.js';
-import { Losses } from '../../../src/operations/migration/losses.js';
+import { DataLossChecks } from '../../../src/operations/migration/data-loss-checks.js';
 import { Rollback } from '../../../src/operations/migration/rollback.js';
 import { MigrationSide } from '../../../src/operations/migration/migration-side.js';
-import { Census } from '../../../src/operations/migration/source/census.js';
+import { IndependentKeyCount } from '../../../src/operations/migration/source/independent-key-count.js';
 import { KeyReader } from '../../../src/operations/migration/source/key-reading.js';
-import { SourceSnapshots } from '../../../src/operations/migration/source/snapshots.js';
-import { Retention } from '../../../src/operations/migration/target/retention.js';
-import { TargetState } from '../../../src/operations/migration/target/state.js';
-import { CountCheck } from '../../../src/operations/migration/verifying/counts.js';
-import { MIGRATION_RECORD_PREFIX } from '../../../src/replication/stream-records.js';
+import { SnapshotRefresh } from '../../../src/operations/migration/source/snapshot-refresh.js';
+import { PreviousImportRetention } from '../../../src/operations/migration/target/previous-import-retention.js';
+import { TargetMigrationState } from '../../../src/operations/migration/target/target-migration-state.js';
+import { KeyCountCheck } from '../../../src/operations/migration/verifying/key-count-check.js';
+import { MIGRATION_RECORD_PREFIX } from '../../../src/replication/replconf-records.js';
 import type { Layout } from '../migration/deployments.js';
 import type { Rule } from '../migration/invariants.js';
 import { cutoverAfterTargetFailover } from '../migration/migration-world.js';
@@ -66,8 +66,8 @@ const skipped = () => (): Promise<void> => Promise.resolve();
 /** As in release 0.5.0: only the owners of slots are read, and nothing counts the keys. */
 const ignoreMovedKeys = (): Patch[] =>
   all(
-    patch(Census, 'openSlotError', () => () => null),
-    patch(CountCheck, 'expectNoShortfall', skipped),
+    patch(IndependentKeyCount, 'openSlotError', () => () => null),
+    patch(KeyCountCheck, 'expectNoShortfall', skipped),
     patch(ShardCopier, 'expectSettledSlots', skipped),
     patch(
       MigrationSide,
@@ -95,18 +95,21 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
     rule: 'one-writable-side',
   },
   'a source that has restarted from an old snapshot replaces the copy': {
-    apply: () => patch(Losses, 'ofTarget', () => () => Promise.resolve(null)),
+    apply: () => patch(DataLossChecks, 'ofTarget', () => () => Promise.resolve(null)),
     layouts: ['servers'],
     rule: 'complete-copy',
   },
   'key counts show that the source has the writes of the copy': {
     apply: () =>
       patch(
-        Losses,
+        DataLossChecks,
         'ofTarget',
         (original) =>
-          async function (this: Losses, shards) {
-            const { context, state } = this as unknown as { context: MigrationContext; state: TargetState };
+          async function (this: DataLossChecks, shards) {
+            const { context, state } = this as unknown as {
+              context: MigrationContext;
+              state: TargetMigrationState;
+            };
             return (await context.source.keyCount(shards)) >= state.keyCount
               ? null
               : await original.call(this, shards);
@@ -116,17 +119,17 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
     rule: 'newest-copy',
   },
   'a rollback ignores the writes of a source without a fence': {
-    apply: () => patch(Losses, 'ofSource', () => () => Promise.resolve(null)),
+    apply: () => patch(DataLossChecks, 'ofSource', () => () => Promise.resolve(null)),
     layouts: ['servers'],
     rule: 'newest-copy',
   },
   'a refusal does not name the loss': {
     apply: () =>
       patch(
-        CopyGuard,
+        FullResyncGuard,
         'expectReplaceable',
         (original) =>
-          function (this: CopyGuard, state, shards) {
+          function (this: FullResyncGuard, state, shards) {
             return original.call(this, state, shards).catch((error: Error) => {
               error.message = error.message.replace(/^[^]*(?=add --replace-copy)/, '');
               throw error;
@@ -139,10 +142,10 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
   'the record does not name its target': {
     apply: () =>
       patch(
-        TargetState,
+        TargetMigrationState,
         'update',
         (original) =>
-          function (this: TargetState, shard, changes, ...rest) {
+          function (this: TargetMigrationState, shard, changes, ...rest) {
             return original.call(this, shard, { ...changes, target: '' }, ...rest);
           },
       ),
@@ -150,7 +153,7 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
     rule: 'one-writable-side',
   },
   'a new full copy deletes the former one first': {
-    apply: () => patch(CopyGuard, 'keepsFormer', () => () => Promise.resolve(false)),
+    apply: () => patch(FullResyncGuard, 'keepsFormer', () => () => Promise.resolve(false)),
     layouts: ['servers'],
     rule: 'complete-copy',
   },
@@ -168,13 +171,13 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
     apply: () =>
       all(
         patch(Rollback, 'expectRecordedSource', skipped),
-        patch(Losses, 'ofSource', () => () => Promise.resolve(null)),
+        patch(DataLossChecks, 'ofSource', () => () => Promise.resolve(null)),
         // Without its mark a fence belongs to any migration.
         patch(
-          TargetState,
+          TargetMigrationState,
           'update',
           (original) =>
-            function (this: TargetState, shard, changes, ...rest) {
+            function (this: TargetMigrationState, shard, changes, ...rest) {
               return original.call(this, shard, { ...changes, id: '' }, ...rest);
             },
         ),
@@ -183,12 +186,12 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
     rule: 'complete-copy',
   },
   "a rollback does not renew the source's snapshot": {
-    apply: () => patch(SourceSnapshots, 'renew', skipped),
+    apply: () => patch(SnapshotRefresh, 'renew', skipped),
     layouts: ['servers'],
     rule: 'complete-copy',
   },
   'a cutover without the source does not restore the retained copy': {
-    apply: () => patch(Retention, 'settle', skipped),
+    apply: () => patch(PreviousImportRetention, 'settle', skipped),
     layouts: ['servers'],
     rule: 'complete-copy',
   },
@@ -211,10 +214,10 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
   'a cutover opens only the first shard': {
     apply: () =>
       patch(
-        TargetState,
+        TargetMigrationState,
         'open',
         () =>
-          function (this: TargetState) {
+          function (this: TargetMigrationState) {
             return this.update(0, { phase: 'complete', writer: '' });
           },
       ),

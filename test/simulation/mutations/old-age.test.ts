@@ -1,7 +1,7 @@
 /** Deliberate faults that show only in a process that has run for weeks or years. */
 import { LatencyHistogram } from '../../../src/engine/server/statistics/latency-histogram.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
-import { toOffset } from '../../../src/replication/identity.js';
+import { toOffset } from '../../../src/replication/ids-and-offsets.js';
 import type { PlannedKnobs } from '../../simulator/plan/plan.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';

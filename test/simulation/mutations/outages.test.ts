@@ -1,5 +1,5 @@
 /** Deliberate faults after which a group that could serve does not. */
-import { PassedOverCampaign } from '../../../src/failover/durable/policies/directed-policy.js';
+import { PassedOverCampaign } from '../../../src/failover/durable/policies/sentinel-directed-policy.js';
 import { FsyncStall } from '../../../src/engine/server/fsync-stall.js';
 import { Reinstatement } from '../../../src/sentinel/failover/master-reinstatement.js';
 import {

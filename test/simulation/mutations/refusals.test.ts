@@ -1,14 +1,14 @@
 /** Deliberate faults in `down-when-refused`. */
-import { EarlySuspicion } from '../../../src/failover/early-suspicion.js';
+import { EarlyFailureDetection } from '../../../src/failover/early-failure-detection.js';
 import { RefusedConnections } from '../../../src/failover/refused-connections.js';
-import { ConfigConfirmations } from '../../../src/sentinel/failover/config-confirmations.js';
+import { LatestConfigCheck } from '../../../src/sentinel/failover/latest-config-check.js';
 import { DECIDERS } from '../../simulator/faults/fault.js';
 import { at, clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 
 function skipWitness(): Patch[] {
-  return patch(EarlySuspicion, 'evaluate', () => (fromMs) => ({ kind: 'dead', fromMs }));
+  return patch(EarlyFailureDetection, 'evaluate', () => (fromMs) => ({ kind: 'dead', fromMs }));
 }
 
 testMutations([
@@ -53,7 +53,7 @@ testMutations([
   {
     name: 'a sentinel corrects a former master at once without asking the others',
     apply: () =>
-      patch(ConfigConfirmations, 'confirmedFromMs', () => (replica) => (replica.isFormerMaster ? 0 : null)),
+      patch(LatestConfigCheck, 'confirmedFromMs', () => (replica) => (replica.isFormerMaster ? 0 : null)),
     // server-1 is replaced, and becomes master again. sentinel-1 sees only the first of the two failovers, and then server-1.
     plan: (seed) => {
       const others = ['sentinel-2', 'sentinel-3'];

@@ -1,12 +1,12 @@
 /** Deliberate faults in slot moves that show when one end of the move fails. */
-import { LeftoverSlots } from '../../../src/cluster/leftover-slots.js';
+import { ReplacedMasterSlots } from '../../../src/cluster/replaced-master-slots.js';
 import { OpenSlots } from '../../../src/cluster/open-slots/open-slots.js';
-import { SlotTargetCopies } from '../../../src/cluster/open-slots/target-copies.js';
-import { ForeignKeys } from '../../../src/cluster/slot-migration/foreign-keys.js';
-import { RecordedGrant } from '../../../src/cluster/slot-migration/recorded-grant.js';
+import { DuplicateKeyTracker } from '../../../src/cluster/open-slots/duplicate-key-tracker.js';
+import { UnownedSlotKeys } from '../../../src/cluster/slot-migration/unowned-slot-keys.js';
+import { PendingOwnershipTransfer } from '../../../src/cluster/slot-migration/pending-ownership-transfer.js';
 import { SlotImports } from '../../../src/cluster/slot-migration/slot-imports.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
-import { AcknowledgedStream } from '../../../src/replication/group/acknowledged-stream.js';
+import { WriteQuorumWait } from '../../../src/replication/group/write-quorum-wait.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { ALL_STEPS, SlotOperator } from '../../simulator/run/slot-move.js';
@@ -51,10 +51,10 @@ testMutations([
     name: 'a source that has come back empty grants its slots without a replica',
     apply: () =>
       patch(
-        AcknowledgedStream,
+        WriteQuorumWait,
         'hasReached',
         () =>
-          function (this: AcknowledgedStream, offset) {
+          function (this: WriteQuorumWait, offset) {
             return this.group.isLeading && this.reachedOffset >= offset;
           },
       ),
@@ -67,7 +67,7 @@ testMutations([
   },
   {
     name: 'a successor leaves the latest slot with its former master',
-    apply: () => patch(LeftoverSlots, 'handle', () => NOTHING),
+    apply: () => patch(ReplacedMasterSlots, 'handle', () => NOTHING),
     plan: (seed) => {
       const faults = [
         at(100, 0, { kind: 'command', target: 'm2', args: ['CLUSTER', 'BUMPEPOCH'] }),
@@ -96,10 +96,10 @@ testMutations([
       all(
         patch(OpenSlots, 'takeOver', () => NOTHING),
         patch(
-          ForeignKeys,
+          UnownedSlotKeys,
           'keepUntrackedKeys',
           () =>
-            function (this: ForeignKeys) {
+            function (this: UnownedSlotKeys) {
               this['dependencies'].context.view.givenAway.add(MOVED_SLOT as Slot);
             },
         ),
@@ -126,14 +126,14 @@ testMutations([
   },
   {
     name: 'a source sends clients to the old copy of a key that they have deleted',
-    apply: () => patch(SlotTargetCopies, 'onKeyChanged', () => NOTHING),
+    apply: () => patch(DuplicateKeyTracker, 'onKeyChanged', () => NOTHING),
     plan: sourceDiesInMigrate,
     timings: 3,
     rules: ['moved-keys'],
   },
   {
     name: 'a successor keeps the keys of a slot that its shard has given away',
-    apply: () => patch(ForeignKeys, 'dropInherited', () => NOTHING),
+    apply: () => patch(UnownedSlotKeys, 'dropInherited', () => NOTHING),
     plan: (seed) =>
       planOf(
         seed,
@@ -160,7 +160,7 @@ testMutations([
   },
   {
     name: 'a successor serves slots that its master has granted to another one',
-    apply: () => patch(RecordedGrant, 'inherit', () => NOTHING),
+    apply: () => patch(PendingOwnershipTransfer, 'inherit', () => NOTHING),
     plan: durable([
       SLOW_LINK,
       WHOLE_MOVE,

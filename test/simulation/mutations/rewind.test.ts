@@ -1,7 +1,7 @@
 /** Deliberate faults in the way that a copy goes back to the point where the histories part. */
-import { HistoryOffer } from '../../../src/failover/durable/history-offer.js';
+import { RewindPoints } from '../../../src/failover/durable/rewind-points.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
-import { AofSearch } from '../../../src/engine/persistence/aof/aof-search.js';
+import { AofPositionSearch } from '../../../src/engine/persistence/aof/aof-position-search.js';
 import { AofTail } from '../../../src/engine/persistence/aof/aof-tail.js';
 import { Rewind } from '../../../src/replication/rewind/rewind.js';
 import { StartupRewind } from '../../../src/replication/rewind/startup-rewind.js';
@@ -29,10 +29,10 @@ testMutations([
     name: 'a server cuts writes off its log, and keeps them in memory',
     apply: () =>
       patch(
-        AofSearch,
+        AofPositionSearch,
         'onFileEnd',
         (original) =>
-          function (this: AofSearch, isTorn) {
+          function (this: AofPositionSearch, isTorn) {
             original.call(this, isTorn);
             this.hasLaterCommands = false;
           },
@@ -61,7 +61,7 @@ testMutationsWith<keyof typeof stories>(
     },
     {
       name: 'a copy drops shared writes before other copies have confirmed them',
-      apply: () => patch(HistoryOffer, 'allowsTruncationAt', () => () => true),
+      apply: () => patch(RewindPoints, 'allowsTruncationAt', () => () => true),
       plan: () => 'successorLostAfterCut',
       rules: ['durable-writes'],
     },
@@ -107,7 +107,7 @@ testMutationsWith<keyof typeof stories>(
     },
     {
       name: 'the writes that a forced master lacks are not kept aside',
-      apply: () => patch(HistoryOffer, 'hasAcceptedLossSince', () => () => false),
+      apply: () => patch(RewindPoints, 'hasAcceptedLossSince', () => () => false),
       plan: () => 'lossAccepted',
       rules: ['accept-loss'],
     },
@@ -121,13 +121,13 @@ testMutationsWith<keyof typeof stories>(
       name: 'a copy goes back for a master of an earlier term',
       apply: () =>
         all(
-          patch(HistoryOffer, 'isValidFor', () => () => true),
-          patch(HistoryOffer, 'supersedes', () => () => true),
+          patch(RewindPoints, 'isValidFor', () => () => true),
+          patch(RewindPoints, 'supersedes', () => () => true),
           patch(
-            AofSearch,
+            AofPositionSearch,
             'run',
             (original) =>
-              function (this: AofSearch, done) {
+              function (this: AofPositionSearch, done) {
                 Object.assign(Reflect.get(this, 'goal') as object, { endsAt: () => false });
                 original.call(this, done);
               },

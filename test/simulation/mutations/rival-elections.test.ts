@@ -1,6 +1,6 @@
 /** Deliberate faults in the elections of sentinels with many masters, and of a cluster with `cluster-election-delay fast`. */
 import { ElectionRanking } from '../../../src/cluster/election-ranking.js';
-import { Ballot } from '../../../src/failover/candidacy.js';
+import { Ballot } from '../../../src/failover/cluster-candidacy.js';
 import { VoteCommitment } from '../../../src/failover/vote-commitment.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
 import type { Fault } from '../../simulator/faults/fault.js';

@@ -1,5 +1,5 @@
 /** Deliberate faults in the way on which a proxy sends commands to the shards of a cluster. */
-import { Lane } from '../../../src/proxy/cluster/lanes/lane.js';
+import { ShardConnection } from '../../../src/proxy/cluster/lanes/shard-connection.js';
 import { Dispatcher } from '../../../src/proxy/cluster/order/dispatcher.js';
 import { encodeCommand } from '../../../src/base/resp/command-writer.js';
 import type { Fault } from '../../simulator/faults/fault.js';
@@ -113,14 +113,15 @@ testMutations([
   },
   {
     name: 'a node runs the commands of a proxy behind a redirected one',
-    apply: () => patchGetter(Lane, 'fenceCommand' as never, () => encodeCommand(['PING']) as never),
+    apply: () =>
+      patchGetter(ShardConnection, 'fenceCommand' as never, () => encodeCommand(['PING']) as never),
     plan: openSlot,
     timings: 4,
     rules: ORDER_RULES,
   },
   {
     name: 'a new link gets the commands behind a redirection that the former link has lost',
-    apply: () => patch(Lane, 'withdraw' as never, () => (() => undefined) as never),
+    apply: () => patch(ShardConnection, 'withdraw' as never, () => (() => undefined) as never),
     plan: redirectionsLost,
     timings: 4,
     rules: ORDER_RULES,

@@ -1,11 +1,11 @@
 /** Deliberate faults in the way that `vedette serve` keeps users and settings, and meets the mistakes of operators and clients. */
-import { NO_CHANGES } from '../../../src/instance/administration/changes.js';
-import { ReplicaChangeQuery } from '../../../src/instance/administration/replica-change-query.js';
-import { ChangeCommit } from '../../../src/member/access/change-commit.js';
-import { LedgerFile } from '../../../src/member/access/ledger-file.js';
-import { Ledger } from '../../../src/member/access/ledger.js';
+import { NO_CHANGES } from '../../../src/instance/administration/config-changes.js';
+import { ReplicaConfigQuery } from '../../../src/instance/administration/replica-config-query.js';
+import { ConfigChangeCommit } from '../../../src/member/access/config-change-commit.js';
+import { ConfigLedgerFile } from '../../../src/member/access/config-ledger-file.js';
+import { ConfigLedger } from '../../../src/member/access/config-ledger.js';
 import { AdmissionController } from '../../../src/member/admission/admission-controller.js';
-import { StallWatch } from '../../../src/engine/server/dispatch/stall-watch.js';
+import { RunningCommandReporter } from '../../../src/engine/server/dispatch/running-command-reporter.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import type { ServedPlan } from '../../simulator/plan/plan.js';
 import { at } from '../../simulator/scenarios/scenarios.js';
@@ -23,15 +23,15 @@ testMutations([
     name: 'a change of users or settings is acknowledged, and stays at the master',
     apply: () =>
       all(
-        patch(ChangeCommit, 'reconcile', () => () => []),
-        patch(Ledger, 'changesAfter', () => () => NO_CHANGES),
+        patch(ConfigChangeCommit, 'reconcile', () => () => []),
+        patch(ConfigLedger, 'changesAfter', () => () => NO_CHANGES),
       ),
     plan: (seed) => withChanges(seed, at(500, 1000, { kind: 'kill', target: 'node-1' })),
     rules: ['lasting-changes'],
   },
   {
     name: 'a member does not save the changes of users and settings',
-    apply: () => patch(LedgerFile, 'append', () => (_line, done) => done(true)),
+    apply: () => patch(ConfigLedgerFile, 'append', () => (_line, done) => done(true)),
     plan: (seed) =>
       withChanges(
         seed,
@@ -43,10 +43,10 @@ testMutations([
     name: 'a master with a closed gate ignores the changes of its replicas',
     apply: () =>
       patch(
-        ReplicaChangeQuery,
+        ReplicaConfigQuery,
         'tick',
         (original) =>
-          function (this: ReplicaChangeQuery, isInformed) {
+          function (this: ReplicaConfigQuery, isInformed) {
             Object.assign(this, { take: () => undefined });
             original.call(this, isInformed);
           },
@@ -62,7 +62,7 @@ testMutations([
   },
   {
     name: 'a server does not name a script that takes much memory',
-    apply: () => patch(StallWatch, 'recordScriptMemory', () => () => undefined),
+    apply: () => patch(RunningCommandReporter, 'recordScriptMemory', () => () => undefined),
     plan: withProcedure('script that takes all memory'),
     rules: ['own-client'],
   },

@@ -1,9 +1,9 @@
 /** Deliberate faults in the judgement of which copies of a `vedette serve` group have all writes. */
 import { DurabilityClaims } from '../../../src/failover/durable/durability-claim.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
-import { Poller } from '../../../src/failover/durable/poll.js';
+import { Poller } from '../../../src/failover/durable/member-poll.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
-import { GroupFile } from '../../../src/replication/group/group-file.js';
+import { GroupStateFile } from '../../../src/replication/group/group-state-file.js';
 import { namedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { takeRecoveringForWhole } from './durable-patches.js';
 import { testMutations } from './mutation.js';
@@ -60,10 +60,10 @@ testMutations([
     name: 'an older content of a vote is taken for the present one',
     apply: () =>
       patch(
-        GroupFile,
+        GroupStateFile,
         'read',
         (original) =>
-          function (this: GroupFile) {
+          function (this: GroupStateFile) {
             return { ...original.call(this), isFileCopied: false };
           },
       ),

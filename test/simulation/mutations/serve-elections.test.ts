@@ -3,9 +3,9 @@ import { FailureDetector } from '../../../src/cluster/failure-detector.js';
 import { DiskLatency } from '../../../src/failover/durable/disk-latency.js';
 import { Leader } from '../../../src/failover/durable/leader.js';
 import { SelfElectingPolicy } from '../../../src/failover/durable/policies/self-electing-policy.js';
-import { Announcer } from '../../../src/member/sentinel-port/announcer.js';
-import { Poll } from '../../../src/failover/durable/poll.js';
-import { SaveProgress } from '../../../src/failover/durable/save-progress.js';
+import { MasterAnnouncer } from '../../../src/member/sentinel-port/master-announcer.js';
+import { MemberPoll } from '../../../src/failover/durable/member-poll.js';
+import { StateSaveTracker } from '../../../src/failover/durable/state-save-tracker.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
 import { PERMANENT } from '../../simulator/faults/fault.js';
 import { withServedOperator } from '../../simulator/plan/families/index.js';
@@ -52,10 +52,10 @@ testMutations([
     name: 'a witness agrees with a refused replica, although its own connection to the master is open',
     apply: () =>
       patch(
-        Poll,
+        MemberPoll,
         'onResponse',
         (original) =>
-          function (this: Poll, nowMs, address, result, peerHost) {
+          function (this: MemberPoll, nowMs, address, result, peerHost) {
             const answer = typeof result === 'string' ? result : { ...result, isMasterConnected: false };
             original.call(this, nowMs, address, answer, peerHost);
           },
@@ -77,10 +77,10 @@ testMutations([
     name: 'a server ends without the claim of its stop, because its disk has hung before',
     apply: () =>
       patch(
-        SaveProgress,
+        StateSaveTracker,
         'isWorthWaiting',
         () =>
-          function (this: SaveProgress) {
+          function (this: StateSaveTracker) {
             return !this.isFailing;
           },
       ),
@@ -97,10 +97,10 @@ testMutations([
     name: 'a candidate asks no returning member while it waits for a silent one',
     apply: () =>
       patch(
-        Poll,
+        MemberPoll,
         'awaitFirstResponse',
         (original) =>
-          function (this: Poll) {
+          function (this: MemberPoll) {
             original.call(this, Infinity);
           },
       ),
@@ -118,10 +118,10 @@ testMutations([
     name: 'a member names a new master in the epoch of the former one',
     apply: () =>
       patch(
-        Announcer,
+        MasterAnnouncer,
         'follow',
         (original) =>
-          function (this: Announcer, groupView) {
+          function (this: MasterAnnouncer, groupView) {
             original.call(this, groupView);
             Object.assign(this.current, { epoch: 1 });
           },

@@ -1,14 +1,14 @@
 /** Deliberate faults in the handling of half-broken links and clocks. */
 import type { PlannedMembers, ServedPlan } from '../../simulator/plan/plan.js';
 import type { GrayTrial } from '../../simulator/serve/gray-faults.js';
-import { DatasetClock } from '../../../src/engine/server/dataset-clock.js';
+import { ExpiryClock } from '../../../src/engine/server/expiry-clock.js';
 import { AutonomousCampaign } from '../../../src/failover/durable/policies/autonomous-campaign.js';
 import { LinkProbes } from '../../../src/instance/administration/link-probes.js';
 import { LinkHealth } from '../../../src/member/decisions/link-health.js';
-import { DetourNetwork } from '../../../src/member/detours/detours.js';
-import { CapacityProbe } from '../../../src/member/fitness/capacity-probe.js';
-import { FitnessController } from '../../../src/member/fitness/fitness-controller.js';
-import { LinkHistory } from '../../../src/member/fitness/link-history.js';
+import { TunnelFallbackNetwork } from '../../../src/member/detours/tunnel-fallback-network.js';
+import { LinkCapacityProbe } from '../../../src/member/fitness/link-capacity-probe.js';
+import { MasterFitnessController } from '../../../src/member/fitness/master-fitness-controller.js';
+import { LinkProbeHistory } from '../../../src/member/fitness/link-probe-history.js';
 import { LinkProbe } from '../../../src/member/fitness/link-probe.js';
 import { ThroughputBaseline } from '../../../src/member/fitness/throughput-baseline.js';
 import { DEFAULT_TIMES } from '../../support/silent-machines.js';
@@ -26,7 +26,7 @@ const trial =
 testMutations([
   {
     name: 'stalls do not count against a link',
-    apply: () => patchGetter(LinkHistory, 'delayMs', () => 0),
+    apply: () => patchGetter(LinkProbeHistory, 'delayMs', () => 0),
     plan: trial('flapping link'),
     rules: ['sound-master'],
   },
@@ -59,7 +59,7 @@ testMutations([
   },
   {
     name: 'heavy traffic excuses stalls on a link with spare capacity',
-    apply: () => patch(CapacityProbe, 'send', () => () => undefined),
+    apply: () => patch(LinkCapacityProbe, 'send', () => () => undefined),
     plan: trial('heavy traffic over a lossy link'),
     timings: 3,
     rules: ['sound-master'],
@@ -79,13 +79,13 @@ testMutations([
   },
   {
     name: 'a proxy tries no other path',
-    apply: () => patch(DetourNetwork, 'suspect', () => () => undefined),
+    apply: () => patch(TunnelFallbackNetwork, 'suspect', () => () => undefined),
     plan: trial('proxy cut off from the master'),
     rules: ['detour'],
   },
   {
     name: 'a master follows a step of its own clock',
-    apply: () => patch(DatasetClock, 'ignoreStep', () => () => undefined),
+    apply: () => patch(ExpiryClock, 'ignoreStep', () => () => undefined),
     plan: trial('clock step at the master'),
     rules: ['timely-expiry'],
   },
@@ -93,10 +93,10 @@ testMutations([
     name: 'a server starts with the time of its machine',
     apply: () =>
       patch(
-        DatasetClock,
+        ExpiryClock,
         'correct',
         (correct) =>
-          function (this: DatasetClock, correctionMs, atMs) {
+          function (this: ExpiryClock, correctionMs, atMs) {
             return correct.call(this, this.correctionMs === null ? 0 : correctionMs, atMs);
           },
       ),
@@ -108,10 +108,10 @@ testMutations([
     name: 'a server ignores a step that the majority has seen',
     apply: () =>
       patch(
-        DatasetClock,
+        ExpiryClock,
         'correct',
         (correct) =>
-          function (this: DatasetClock, correctionMs, atMs) {
+          function (this: ExpiryClock, correctionMs, atMs) {
             return correct.call(this, this.correctionMs ?? correctionMs, atMs);
           },
       ),
@@ -121,7 +121,7 @@ testMutations([
   {
     name: 'a wrong clock is no weakness',
     apply: () =>
-      wrapGetter(FitnessController, 'report', (fitness) => ({
+      wrapGetter(MasterFitnessController, 'report', (fitness) => ({
         ...fitness,
         delaysMs: { ...fitness.delaysMs, clock: 0 },
       })),

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import type { MembershipFacts, Voters } from '../../../src/failover/durable/membership-change.js';
 import { VOTER_POLICY } from '../../../src/failover/durable/policies/voter-policy.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
-import { DepartureController } from '../../../src/member/controllers/departure.js';
+import { MemberRemovalController } from '../../../src/member/controllers/member-removal-controller.js';
 import { GroupController } from '../../../src/member/controllers/group-controller.js';
 import type { ControllerContext } from '../../../src/member/controllers/controller.js';
 import { Peers } from '../../../src/member/peers/peers.js';
-import { Announcer } from '../../../src/member/sentinel-port/announcer.js';
+import { MasterAnnouncer } from '../../../src/member/sentinel-port/master-announcer.js';
 import type { ServedPlan } from '../../simulator/plan/plan.js';
 import { at } from '../../simulator/scenarios/scenarios.js';
 import {
@@ -72,10 +72,10 @@ function patchVoters(change: (chosen: Voters, facts: MembershipFacts) => Voters)
 /** A member does not wait for a committed record without it. */
 function leaveWhenOthersAreReady(): Patch[] {
   return patch(
-    DepartureController,
+    MemberRemovalController,
     'reconcile',
     (original) =>
-      function (this: DepartureController, groupView, controller) {
+      function (this: MemberRemovalController, groupView, controller) {
         original.call(this, groupView, controller);
         if (this.isUnderWay && groupView.successors?.every(({ isReady }) => isReady) === true)
           this.successors = groupView.successors.map(({ name }) => name);
@@ -88,12 +88,12 @@ testMutations([
   {
     name: 'without durable mode the former master starts as the master, and not the named one',
     apply: () => {
-      let former: Announcer['current'] | undefined;
+      let former: MasterAnnouncer['current'] | undefined;
       return patch(
-        Announcer,
+        MasterAnnouncer,
         'follow',
         (original) =>
-          function (this: Announcer, groupView) {
+          function (this: MasterAnnouncer, groupView) {
             original.call(this, groupView);
             const { localMember, list, group } = groupView;
             if (list.names.length === 1 && localMember.servers[0].view?.master === this.current.master)

@@ -1,9 +1,9 @@
 /** Deliberate faults in the way that `vedette serve` tells a busy server from a dead one. */
 import { BusyPeers } from '../../../src/replication/group/busy-peers.js';
-import { QuarantineList } from '../../../src/member/components/quarantine-list.js';
+import { QuarantinedCommands } from '../../../src/member/components/quarantined-commands.js';
 import { DEFAULT_DOWN_AFTER_MS } from '../../../src/member/timeouts.js';
 import { RunQueue } from '../../../src/engine/server/dispatch/run-queue.js';
-import { StallWatch } from '../../../src/engine/server/dispatch/stall-watch.js';
+import { RunningCommandReporter } from '../../../src/engine/server/dispatch/running-command-reporter.js';
 import { testMutations } from './mutation.js';
 import { patch } from './patch.js';
 import { withProcedure } from './served-plans.js';
@@ -25,13 +25,13 @@ testMutations([
   },
   {
     name: 'a replica does not report that it replays a slow write',
-    apply: () => patch(StallWatch, 'setReplaying', () => () => undefined),
+    apply: () => patch(RunningCommandReporter, 'setReplaying', () => () => undefined),
     plan: withProcedure('slow write', DEFAULT_TIMES),
     rules: ['harmless-load'],
   },
   {
     name: 'a command that has cost a master is not quarantined',
-    apply: () => patch(QuarantineList, 'calls', () => () => []),
+    apply: () => patch(QuarantinedCommands, 'calls', () => () => []),
     plan: withProcedure('endless script', DEFAULT_TIMES),
     rules: ['own-client'],
   },

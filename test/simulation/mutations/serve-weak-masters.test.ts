@@ -1,5 +1,5 @@
 /** A deliberate fault in the hand-over of a weak master. */
-import { FitnessController } from '../../../src/member/fitness/fitness-controller.js';
+import { MasterFitnessController } from '../../../src/member/fitness/master-fitness-controller.js';
 import { testMutations } from './mutation.js';
 import { wrapGetter } from './patch.js';
 import { withProcedure } from './served-plans.js';
@@ -8,7 +8,7 @@ testMutations([
   {
     name: 'a member does not tell that it has handed over for a weakness',
     apply: () =>
-      wrapGetter(FitnessController, 'report', (fitness) => ({ ...fitness, yieldedFor: undefined })),
+      wrapGetter(MasterFitnessController, 'report', (fitness) => ({ ...fitness, yieldedFor: undefined })),
     plan: withProcedure('load that starves each master'),
     rules: ['steady-master'],
   },

@@ -1,6 +1,6 @@
 /** Deliberate faults in the sessions that a master keeps for a proxy. */
 import type { Client } from '../../../src/engine/server/clients/client.js';
-import { SharedLinks } from '../../../src/engine/server/clients/shared-links.js';
+import { MultiplexedProxyLinks } from '../../../src/engine/server/clients/multiplexed-proxy-links.js';
 import type { Server } from '../../../src/engine/server/server.js';
 import { SessionRecorder } from '../../../src/instance/sessions/session-recorder.js';
 import { Sessions } from '../../../src/instance/sessions/sessions.js';
@@ -73,7 +73,7 @@ testMutations([
     apply: () =>
       all(
         // The report of the link's end would close the connection too, but it may come late, and a socket has none.
-        patch(SharedLinks, 'unshare', () => () => undefined),
+        patch(MultiplexedProxyLinks, 'unshare', () => () => undefined),
         patch(
           Sessions,
           'resume',

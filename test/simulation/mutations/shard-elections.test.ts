@@ -7,10 +7,10 @@ import { CommittedSlots } from '../../../src/cluster/shard-elections/committed-s
 import { ShardRole } from '../../../src/cluster/shard-elections/shard-role.js';
 import { Candidacy } from '../../../src/failover/durable/candidacy.js';
 import type { VoterState } from '../../../src/failover/durable/voter-state.js';
-import { Poller } from '../../../src/failover/durable/poll.js';
+import { Poller } from '../../../src/failover/durable/member-poll.js';
 import { NO_TERM } from '../../../src/failover/durable/term.js';
-import { MemberSearch } from '../../../src/failover/durable/member-search.js';
-import { RecordedGrant } from '../../../src/cluster/slot-migration/recorded-grant.js';
+import { MemberAddressSearch } from '../../../src/failover/durable/member-address-search.js';
+import { PendingOwnershipTransfer } from '../../../src/cluster/slot-migration/pending-ownership-transfer.js';
 import { SlotOwnership } from '../../../src/cluster/slot-ownership.js';
 import { applyClaims } from '../../../src/cluster/rules/slot-claims.js';
 import { NO_EPOCH } from '../../../src/failover/epoch.js';
@@ -142,7 +142,7 @@ testMutations([
   },
   {
     name: 'the only replica asks a master that has moved at its former address alone',
-    apply: () => patch(MemberSearch, 'collectHints', () => () => false),
+    apply: () => patch(MemberAddressSearch, 'collectHints', () => () => false),
     plan: planOf([at(500, 600, { kind: 'relocation', target: 'm1', keepsDisk: true })], {
       replicas: [1, 1, 1],
       persistence: 'aof-everysec',
@@ -154,10 +154,10 @@ testMutations([
     name: 'during a change of the setting, replicas search for a moved master only if the new setting needs it',
     apply: () =>
       patch(
-        MemberSearch,
+        MemberAddressSearch,
         'lacksMembers',
         (original) =>
-          function (this: MemberSearch, answers) {
+          function (this: MemberAddressSearch, answers) {
             const { record } = this;
             this.record = { ...record, former: null };
             const result = original.call(this, answers);
@@ -219,7 +219,7 @@ testMutations([
   },
   {
     name: 'a successor serves a slot in doubt',
-    apply: () => patch(RecordedGrant, 'inherit', () => NOTHING),
+    apply: () => patch(PendingOwnershipTransfer, 'inherit', () => NOTHING),
     plan: planOf([
       ...SLOW_MOVE,
       at(IN_DOUBT_MS, 2000, { kind: 'kill', target: 'm1' }),

@@ -1,6 +1,6 @@
 /** Deliberate faults in the way that members notice a silent machine. */
 import { ReadLease } from '../../../src/replication/group/read-lease.js';
-import { MasterSilence } from '../../../src/replication/group/master-silence.js';
+import { MasterLossDetector } from '../../../src/replication/group/master-loss-detector.js';
 import { Witness } from '../../../src/member/controllers/witness.js';
 import { MachineHeartbeat } from '../../../src/member/peers/machine-heartbeat.js';
 import type { FaultDetail } from '../../simulator/faults/fault.js';
@@ -26,7 +26,7 @@ const cutOffMaster = planWith(
 testMutations([
   {
     name: "a server ignores its member's report of a silent machine",
-    apply: () => patch(MasterSilence, 'recordReport', () => () => undefined),
+    apply: () => patch(MasterLossDetector, 'recordReport', () => () => undefined),
     plan: cutOffMaster,
     rules: ['short-pauses'],
   },

@@ -1,7 +1,7 @@
 /** Deliberate faults in the moves of slots, key by key and as a whole. */
 import { ReplyError } from '../../../src/client/reply.js';
-import { ServingState } from '../../../src/cluster/rules/serving-state.js';
-import { CompletedImports } from '../../../src/cluster/rules/completed-imports.js';
+import { ClusterStateEvaluator } from '../../../src/cluster/rules/cluster-state-evaluator.js';
+import { CompletedSlotImports } from '../../../src/cluster/rules/completed-slot-imports.js';
 import { SlotImports } from '../../../src/cluster/slot-migration/slot-imports.js';
 import { SlotStream } from '../../../src/cluster/slot-migration/slot-stream.js';
 import { WritePause } from '../../../src/cluster/slot-migration/write-pause.js';
@@ -96,14 +96,14 @@ testMutations([
   },
   {
     name: 'the target of a slot gives it up when its source outbids it',
-    apply: () => patch(CompletedImports, 'reopenOutbid', () => () => 0),
+    apply: () => patch(CompletedSlotImports, 'reopenOutbid', () => () => 0),
     plan: (seed) => clusterScenario(seed, OUTBID_MOVE),
     timings: 3,
     rules: ['migrated-keys'],
   },
   {
     name: 'a node continues as before after a standstill',
-    apply: () => patch(ServingState, 'countAsCutOff', () => () => undefined),
+    apply: () => patch(ClusterStateEvaluator, 'countAsCutOff', () => () => undefined),
     plan: (seed) => clusterScenario(seed, REPLACED_TARGET),
     timings: 2,
     rules: ['standstill'],

@@ -1,5 +1,5 @@
 /** Faults in the verdict of `vedette status`. */
-import { DryRuns } from '../../../src/operations/monitoring/reading/dry-runs.js';
+import { FailoverDryRuns } from '../../../src/operations/monitoring/reading/failover-dry-runs.js';
 import { at, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch } from './patch.js';
@@ -15,10 +15,10 @@ testMutations([
     name: 'the status assumes that a master without working replicas refuses writes',
     apply: () =>
       patch(
-        DryRuns,
+        FailoverDryRuns,
         'run',
         (original) =>
-          async function (this: DryRuns, facts, earlier) {
+          async function (this: FailoverDryRuns, facts, earlier) {
             const result = await original.call(this, facts, earlier);
             const hasReplica = [...facts.info].some(
               ([name, line]) => /^slave\d/.test(name) && /lag=[01]\b/.test(line),

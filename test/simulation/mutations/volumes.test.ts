@@ -1,13 +1,13 @@
 /** Faults in the rules that keep an empty, older or cloned dataset from standing in for the real one. */
-import { ManagedDataset } from '../../../src/instance/administration/managed-dataset.js';
-import { VolumeGenerations } from '../../../src/member/admission/volume-generations.js';
+import { ManagedDatasetIdentity } from '../../../src/instance/administration/managed-dataset-identity.js';
+import { VolumeRollbackDetector } from '../../../src/member/admission/volume-rollback-detector.js';
 import { MemberDirectory } from '../../../src/member/directory/member-directory.js';
 import { SidecarDatasetFile } from '../../../src/member/directory/sidecar-dataset-file.js';
 import { SidecarProxy } from '../../../src/member/sidecar-proxy.js';
-import { ForeignFiles } from '../../../src/member/repair/foreign-files.js';
+import { StrayDataFiles } from '../../../src/member/repair/stray-data-files.js';
 import { foundingLabel } from '../../../src/replication/dataset/identity.js';
 import { History } from '../../../src/replication/history.js';
-import { advance } from '../../../src/replication/identity.js';
+import { advance } from '../../../src/replication/ids-and-offsets.js';
 import {
   runVolumePlan,
   type VolumePlan,
@@ -24,7 +24,7 @@ const UNMOUNTED = 'boot without volumes, and mount them again';
 testMutationsWith(runVolumePlan, [
   {
     name: 'an empty group serves although its backup location has data',
-    apply: () => patch(ManagedDataset, 'refusal', () => () => null),
+    apply: () => patch(ManagedDatasetIdentity, 'refusal', () => () => null),
     plan: planOf(UNMOUNTED, true),
     rules: ['known-dataset'],
   },
@@ -52,13 +52,13 @@ testMutationsWith(runVolumePlan, [
   },
   {
     name: 'a member whose volume was rolled back votes as an intact one',
-    apply: () => patch(VolumeGenerations, 'isRolledBack', () => () => false),
+    apply: () => patch(VolumeRollbackDetector, 'isRolledBack', () => () => false),
     plan: planOf('roll one volume back while the master is down'),
     rules: ['known-dataset'],
   },
   {
     name: 'a server ignores a snapshot that it has not written',
-    apply: () => patch(ForeignFiles, 'allowsStart', () => () => true),
+    apply: () => patch(StrayDataFiles, 'allowsStart', () => () => true),
     plan: planOf('put an old snapshot beside the AOF'),
     rules: ['kept-file'],
   },

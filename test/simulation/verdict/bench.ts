@@ -1,13 +1,13 @@
 /** A sentinel group or a cluster in virtual time, with an operator, a client, and `vedette status`. */
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
-import { assess } from '../../../src/operations/monitoring/model/assess.js';
+import { assess } from '../../../src/operations/monitoring/model/assess-topology.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
 import {
   DEFAULT_TIMEOUT_MS,
-  Survey,
+  TopologySurvey,
   type Target,
-} from '../../../src/operations/monitoring/reading/survey.js';
+} from '../../../src/operations/monitoring/reading/topology-survey.js';
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { keySlot, SLOT_COUNT } from '../../../src/base/resp/key-slot.js';
@@ -172,7 +172,7 @@ export class Bench {
   }
 
   async status(target = this.targetOf()): Promise<Status> {
-    const survey = new Survey(this.processes.status, target);
+    const survey = new TopologySurvey(this.processes.status, target);
     const progress = { isDone: false };
     const readings = survey.readAll().finally(() => (progress.isDone = true));
     for (let turns = 0; !progress.isDone; turns++) {

@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import type { Reply } from '../../../src/client/reply.js';
-import { assess } from '../../../src/operations/monitoring/model/assess.js';
+import { assess } from '../../../src/operations/monitoring/model/assess-topology.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
-import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
+import { TopologySurvey } from '../../../src/operations/monitoring/reading/topology-survey.js';
 import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
-import { targetOfMembers } from '../../../src/operations/monitoring/reading/member-target.js';
+import { targetOfMembers } from '../../../src/operations/monitoring/reading/member-probe-target.js';
 import { makeHarmful } from '../../simulator/faults/harmful-commands.js';
 
 const HOSTS = ['a', 'b', 'c'];
@@ -41,7 +41,7 @@ class Group {
     const reports = () =>
       HOSTS.flatMap((host) => (world.isRunning(host) ? world.machine(host).member!.report : []));
     const target = targetOfMembers(world.machine('a').member!.report.list, { password: PASSWORD }, reports);
-    const survey = new Survey(world.virtualWorld.createProcess('status'), target);
+    const survey = new TopologySurvey(world.virtualWorld.createProcess('status'), target);
     const progress = { isDone: false };
     const readings = survey.readAll().finally(() => (progress.isDone = true));
     while (!progress.isDone) {

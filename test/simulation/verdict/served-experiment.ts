@@ -1,15 +1,15 @@
 /** Makes a mistake at members of `vedette serve`, asks for the status, writes, lets the master's machine fail, and compares. */
 import { credentialsFromText } from '../../../src/client/credentials.js';
-import { assess } from '../../../src/operations/monitoring/model/assess.js';
+import { assess } from '../../../src/operations/monitoring/model/assess-topology.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
-import type { Readings } from '../../../src/operations/monitoring/reading/reading.js';
-import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
+import type { Readings } from '../../../src/operations/monitoring/reading/instance-responses.js';
+import { TopologySurvey } from '../../../src/operations/monitoring/reading/topology-survey.js';
 import { shortName } from '../../../src/member/model/member-list.js';
-import type { Report } from '../../../src/member/model/report.js';
+import type { Report } from '../../../src/member/model/status-report.js';
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../../simulator/serve/client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../../simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
-import { targetOfMembers } from '../../../src/operations/monitoring/reading/member-target.js';
+import { targetOfMembers } from '../../../src/operations/monitoring/reading/member-probe-target.js';
 import { namesKnownTo } from '../../../src/member/model/known-members.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
@@ -114,7 +114,7 @@ export async function readingsAt(
   const [, ...others] = namesKnownTo(world.machine(host).member!.report);
   const reports = [host, ...others.map(shortName)].flatMap(reportOf);
   const process = world.virtualWorld.createProcess(`status-${world.nowMs}`);
-  const survey = new Survey(
+  const survey = new TopologySurvey(
     process,
     targetOfMembers(reports[0].list, credentialsFromText(undefined, PASSWORD), () => reports),
   );

@@ -5,7 +5,7 @@
 import { digestOfEntry } from '../../../src/engine/commands/debug/digest.js';
 import type { Database } from '../../../src/data/keyspace/database.js';
 import type { Entry } from '../../../src/data/keyspace/entry.js';
-import { NEVER } from '../../../src/data/keyspace/store/time-queue.js';
+import { NEVER } from '../../../src/data/keyspace/store/expiry-queue.js';
 import { TypeCode } from '../../../src/data/keyspace/value.js';
 import { Digest } from '../../../src/data/value-types/digest.js';
 import { Hash } from '../../../src/data/value-types/hash/hash.js';

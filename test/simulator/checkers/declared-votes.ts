@@ -6,7 +6,7 @@
  * With `--shards` the layout decides instead of the lists: a server loses its vote only after the layout has replaced it. If the operator
  * reverts that change, the shard may still apply exactly the former layout, because the servers learn of the new one later.
  */
-import { hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
+import { hasMember, type GroupRecord } from '../../../src/failover/durable/membership-record.js';
 import { parseMemberName, serverName } from '../../../src/member/model/member-list.js';
 import { isSharded } from '../plan/plan.js';
 import { shardNumberOf } from '../plan/server-names.js';

@@ -2,7 +2,7 @@
  * A vote is durable before it is sent: when a node reports or receives a vote, the voter's file as a power failure
  * would leave it contains the epoch.
  */
-import { textOfReplacedFile } from '../../../src/base/platform/in-place-replacement.js';
+import { textOfReplacedFile } from '../../../src/base/platform/in-place-file-replacement.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from '../run/scene.js';
 import { DIRECTORY } from '../serve/served-world.js';

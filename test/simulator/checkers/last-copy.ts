@@ -12,7 +12,7 @@ import {
   compareRecords,
   membershipsOf,
   type GroupRecord,
-} from '../../../src/failover/durable/group-record.js';
+} from '../../../src/failover/durable/membership-record.js';
 import type { MemberId } from '../../../src/failover/durable/term.js';
 import { shardNumberOf } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';

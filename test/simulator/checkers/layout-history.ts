@@ -5,7 +5,7 @@
  * Both rules end when more disks are lost than the group tolerates.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { hostsIn, isShardedLayout, type Layout } from '../../../src/member/model/layout.js';
+import { hostsIn, isShardedLayout, type Layout } from '../../../src/member/model/shard-layout.js';
 import { shortName } from '../../../src/member/model/member-list.js';
 import type { Scene } from '../run/scene.js';
 import type { ServedWorld } from '../serve/served-world.js';

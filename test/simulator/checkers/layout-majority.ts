@@ -2,8 +2,8 @@
  * A layout is replaced only with the stored votes of a majority of its machines. The exception is an `accept-loss` that has
  * told the operator so. A machine that has lost its state may have voted.
  */
-import { acceptorsOf } from '../../../src/member/decisions/layout-consensus.js';
-import type { Layout } from '../../../src/member/model/layout.js';
+import { acceptorsOf } from '../../../src/member/decisions/shard-layout-consensus.js';
+import type { Layout } from '../../../src/member/model/shard-layout.js';
 import { shortName } from '../../../src/member/model/member-list.js';
 import { majorityOf } from '../../../src/failover/vote-count.js';
 import type { Command } from '../commands/command-line.js';

@@ -3,7 +3,7 @@
  * is ready. In the end each port names the leader.
  */
 import { addressOf } from '../../../src/member/model/member-list.js';
-import type { Announcement } from '../../../src/member/model/report.js';
+import type { Announcement } from '../../../src/member/model/status-report.js';
 import { isSharded } from '../plan/plan.js';
 import type { Scene } from '../run/scene.js';
 

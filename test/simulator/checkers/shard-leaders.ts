@@ -5,7 +5,7 @@
  * - The epoch of a winner is greater than that of each winner of an earlier term, because clients and proxies follow the epochs.
  */
 import type { Epoch } from '../../../src/failover/epoch.js';
-import { membershipsOf } from '../../../src/failover/durable/group-record.js';
+import { membershipsOf } from '../../../src/failover/durable/membership-record.js';
 import {
   compareTerms,
   formatTerm,

@@ -8,7 +8,7 @@
  * A shard that elects by itself takes all its epochs without votes. So shard-leaders.ts judges two claims from that shard, and
  * one-serving-shard.ts the slots that have begun to move.
  */
-import type { NodeId } from '../../../src/failover/identity.js';
+import type { NodeId } from '../../../src/failover/node-ids.js';
 import { SLOT_BITMAP_BYTES, SlotSet, type Slot } from '../../../src/cluster/view/slots.js';
 import type { Scene } from '../run/scene.js';
 import { electsInShard } from '../run/leadership.js';

@@ -1,7 +1,7 @@
 /**
  * Finds the sentinel that really sent a vote. A candidate names the peer at the address that it queried, but addresses can be reassigned.
  */
-import type { NodeId } from '../../../src/failover/identity.js';
+import type { NodeId } from '../../../src/failover/node-ids.js';
 import type { AnyPlan } from '../plan/plan.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';

@@ -4,7 +4,7 @@ import {
   type ByteRange,
   type Storage,
   type StorageAccess,
-} from '../../../src/base/platform/storage.js';
+} from '../../../src/base/platform/backup-storage.js';
 
 export class MemoryStorage implements Storage {
   readonly objects = new Map<string, Buffer>();

@@ -3,7 +3,7 @@
  * when a replica has taken over by itself.
  */
 import type { ClusterView } from '../../../src/cluster/view/cluster-view.js';
-import type { NodeId } from '../../../src/failover/identity.js';
+import type { NodeId } from '../../../src/failover/node-ids.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Undo } from './fault.js';

@@ -1,5 +1,5 @@
 /** An operator replaces all sentinels together with new ones: the same servers and addresses, but new ids and epoch 0. */
-import { textOfReplacedFile } from '../../../src/base/platform/in-place-replacement.js';
+import { textOfReplacedFile } from '../../../src/base/platform/in-place-file-replacement.js';
 import type { Scene } from '../run/scene.js';
 
 const EPOCH_LINES = /^(sentinel (?:current-epoch|config-epoch \S+|leader-epoch \S+)) \d+/gm;

@@ -1,6 +1,6 @@
 /** The sizes that a plan can shrink: the product's knobs, some directives, and the kernel's socket buffers. */
 import { sessionDirectives } from '../../../src/base/config/directives/sessions.js';
-import { DEFAULT_KNOBS } from '../../../src/base/platform/knobs.js';
+import { DEFAULT_KNOBS } from '../../../src/base/platform/tuning-constants.js';
 import type { WorldOptions } from '../../../src/base/platform/virtual/world.js';
 import type { AnyPlan } from './plan.js';
 

@@ -2,7 +2,7 @@
  * A whole run as data: topology, clients, conditions and faults. The plan, which contains its seed, determines the run
  * completely. The simulator can shrink the plan of a failing run.
  */
-import type { Knobs } from '../../../src/base/platform/knobs.js';
+import type { Knobs } from '../../../src/base/platform/tuning-constants.js';
 import type { Duration } from '../../../src/base/platform/virtual/index.js';
 import type { Fault } from '../faults/fault.js';
 import { isInFirstGroup } from './server-names.js';

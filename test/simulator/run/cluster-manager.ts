@@ -7,7 +7,7 @@ import {
   decideOpenSlot,
   withMostKeys,
   type SlotClaim,
-} from '../../../src/apps/vedette-cli/cluster/plan/open-slot.js';
+} from '../../../src/apps/vedette-cli/cluster/plan/open-slot-repair-plan.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';

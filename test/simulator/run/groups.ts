@@ -4,7 +4,7 @@ import {
   membershipsOf,
   type GroupMember,
   type Membership,
-} from '../../../src/failover/durable/group-record.js';
+} from '../../../src/failover/durable/membership-record.js';
 import { isFormed } from '../../../src/failover/durable/quorum.js';
 import { maxOf } from '../../../src/base/platform/arrays.js';
 import { groupOf } from '../plan/server-names.js';

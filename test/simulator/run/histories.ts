@@ -9,7 +9,7 @@
  * processes that load such a snapshot are recorded.
  */
 import type { DataService } from '../../../src/instance/launch/data-server.js';
-import { toOffset } from '../../../src/replication/identity.js';
+import { toOffset } from '../../../src/replication/ids-and-offsets.js';
 import { Request } from '../../../src/base/resp/request.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from './scene.js';

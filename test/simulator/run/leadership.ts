@@ -1,5 +1,5 @@
 /** Which data servers lead their group, and which are in sync. */
-import type { GroupMember } from '../../../src/failover/durable/group-record.js';
+import type { GroupMember } from '../../../src/failover/durable/membership-record.js';
 import { compareTerms } from '../../../src/failover/durable/term.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import { hasShardElections } from '../plan/plan.js';

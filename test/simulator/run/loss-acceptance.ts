@@ -3,7 +3,7 @@
  * itself. The operator waits, then chooses the server with the most data and accepts that the rest is lost.
  */
 import { hasOrHadId } from '../../../src/failover/durable/voter-status.js';
-import { membershipsOf, type GroupMember } from '../../../src/failover/durable/group-record.js';
+import { membershipsOf, type GroupMember } from '../../../src/failover/durable/membership-record.js';
 import { votesNeeded, hasFormed, isFormed, membersNeeded } from '../../../src/failover/durable/quorum.js';
 import { compareHistories } from '../../../src/failover/durable/history-position.js';
 import { compareTerms, NO_TERM } from '../../../src/failover/durable/term.js';

@@ -9,7 +9,7 @@ import type { Reply } from '../../../src/client/reply.js';
 import type { SlotSet } from '../../../src/cluster/view/slots.js';
 import type { FailoverEvent } from '../../../src/failover/events.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
-import { BeforeRepliesRank } from '../../../src/engine/server/before-replies.js';
+import { BeforeRepliesRank } from '../../../src/engine/server/pre-reply-hooks.js';
 import type { Command } from '../commands/command-line.js';
 import type { Fault } from '../faults/fault.js';
 import type { SettingChange } from '../faults/settings.js';

@@ -1,6 +1,10 @@
 /** Whether a durable group has all that it needs to find a master without an operator. */
 import { hasOrHadId } from '../../../src/failover/durable/voter-status.js';
-import { allMembers, compareRecords, type GroupMember } from '../../../src/failover/durable/group-record.js';
+import {
+  allMembers,
+  compareRecords,
+  type GroupMember,
+} from '../../../src/failover/durable/membership-record.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from './scene.js';
 

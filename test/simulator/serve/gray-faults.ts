@@ -1,5 +1,5 @@
 /** Gray failures: degraded links and wrong clocks. */
-import type { Impairment } from '../../../src/base/platform/virtual/network/impairments.js';
+import type { Impairment } from '../../../src/base/platform/virtual/network/lossy-links.js';
 import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
 import type { Undo } from '../faults/fault.js';
 import type { ServedWorld } from './served-world.js';

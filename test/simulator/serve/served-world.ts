@@ -7,9 +7,9 @@ import type { VirtualProcess, VirtualWorld, WorldOptions } from '../../../src/ba
 import { watchMembersFile } from '../../../src/member/addresses/members-file.js';
 import { SidecarProxy } from '../../../src/member/sidecar-proxy.js';
 import { Member } from '../../../src/member/member.js';
-import type { DataEvidence } from '../../../src/member/model/dataset.js';
+import type { DataEvidence } from '../../../src/member/model/dataset-identity.js';
 import { ServeError } from '../../../src/member/model/errors.js';
-import { shardName } from '../../../src/member/model/layout.js';
+import { shardName } from '../../../src/member/model/shard-layout.js';
 import {
   addressOf,
   checkedList,
@@ -24,10 +24,10 @@ import type {
   ComponentKind,
   RunningProcess,
 } from '../../../src/member/model/settings.js';
-import { passwordLogin } from '../../../src/member/model/users.js';
+import { passwordLogin } from '../../../src/member/model/internal-users.js';
 import { queryMember, type AdminCommand } from '../../../src/member/peers/protocol.js';
 import { DEFAULT_BUSY_TIMEOUT_MS } from '../../../src/member/timeouts.js';
-import { noteTextsOf } from '../../../src/member/model/report.js';
+import { noteTextsOf } from '../../../src/member/model/status-report.js';
 import type { ClockPlan } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { SimulatedWorld } from '../world/simulated-world.js';

@@ -3,7 +3,7 @@ import { loadConfig } from '../../../src/base/config/config-file.js';
 import { ServerConfig } from '../../../src/base/config/server-config.js';
 import { composeDataServer, type DataService } from '../../../src/instance/launch/data-server.js';
 import { composeSentinelServer, type SentinelService } from '../../../src/instance/launch/sentinel-server.js';
-import type { ServiceDependencies } from '../../../src/instance/launch/service.js';
+import type { ServiceDependencies } from '../../../src/instance/launch/server-lifecycle.js';
 import { shutDownOnSignals } from '../../../src/instance/launch/signals.js';
 import { startService, type StartListener } from '../../../src/instance/launch/start-service.js';
 import { createLogger, type LogLevel } from '../../../src/base/log/logger.js';

@@ -113,8 +113,10 @@ describe('the source tree', () => {
     const folder = join(SOURCE, 'failover', 'durable');
     const kind =
       /\b(electionTimeoutMs|isClusterNode|usesShardElections|shardAddresses|cause|instanceof \w*(Policy|Campaign))\b|facts\.peers|peers\.length|\/policies\//;
-    // machine-types.ts declares the facts that the policies read.
-    const core = readdirSync(folder).filter((name) => name.endsWith('.ts') && name !== 'machine-types.ts');
+    // state-machine-types.ts declares the facts that the policies read.
+    const core = readdirSync(folder).filter(
+      (name) => name.endsWith('.ts') && name !== 'state-machine-types.ts',
+    );
     expect(core.filter((name) => kind.test(readFileSync(join(folder, name), 'utf8')))).toEqual([]);
   });
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import { KnownNode } from '../../../src/cluster/view/node.js';
 import { SlotSet, type Slot } from '../../../src/cluster/view/slots.js';
-import { toNodeId } from '../../../src/failover/identity.js';
+import { toNodeId } from '../../../src/failover/node-ids.js';
 import { rangeText } from '../../../src/client/cluster-nodes.js';
 
 function node(name: string): KnownNode {

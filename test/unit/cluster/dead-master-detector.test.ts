@@ -1,6 +1,6 @@
 /** `cluster-down-when-refused` in virtual time. The timeout is so long that every failover here is an early one. */
 import { expect, it } from 'vitest';
-import { CHAIN_LENGTH } from '../../../src/failover/early-suspicion.js';
+import { CHAIN_LENGTH } from '../../../src/failover/early-failure-detection.js';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
 const TIMEOUT_MS = 30_000;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { typeNumberOf } from '../../../src/cluster/bus/message.js';
-import { toNodeId } from '../../../src/failover/identity.js';
+import { toNodeId } from '../../../src/failover/node-ids.js';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
 describe('a new cluster', () => {

@@ -6,7 +6,7 @@ import { encodeMessage } from '../../../src/cluster/bus/encoder.js';
 import type { MessageBody, MessageHeader } from '../../../src/cluster/bus/message.js';
 import { formatNodesFile } from '../../../src/cluster/nodes-file/codec.js';
 import { toEpoch } from '../../../src/failover/epoch.js';
-import { toNodeId } from '../../../src/failover/identity.js';
+import { toNodeId } from '../../../src/failover/node-ids.js';
 import { BUS_PORT, ClusterWorld } from '../../support/cluster-world.js';
 
 const STRANGER = toNodeId('f'.repeat(40));

@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { applyDemotion } from '../../../src/cluster/rules/demotion.js';
 import { chooseGossip } from '../../../src/cluster/rules/gossip-selection.js';
-import { chooseMigration } from '../../../src/cluster/rules/migration-choice.js';
-import { ServingState } from '../../../src/cluster/rules/serving-state.js';
+import { chooseMigration } from '../../../src/cluster/rules/replica-migration-choice.js';
+import { ClusterStateEvaluator } from '../../../src/cluster/rules/cluster-state-evaluator.js';
 import {
   applyClaims,
   newerOwner,
@@ -15,10 +15,10 @@ import { decideVote, type VoteRequest } from '../../../src/cluster/rules/voting.
 import { ClusterView, VOTE_SUBJECT } from '../../../src/cluster/view/cluster-view.js';
 import { KnownNode } from '../../../src/cluster/view/node.js';
 import { SlotSet, type Slot } from '../../../src/cluster/view/slots.js';
-import type { CandidateFacts } from '../../../src/failover/candidacy.js';
+import type { CandidateFacts } from '../../../src/failover/cluster-candidacy.js';
 import { toEpoch } from '../../../src/failover/epoch.js';
-import { toNodeId } from '../../../src/failover/identity.js';
-import { StandardCandidacy } from '../../../src/failover/standard-candidacy.js';
+import { toNodeId } from '../../../src/failover/node-ids.js';
+import { StandardClusterCandidacy } from '../../../src/failover/standard-cluster-candidacy.js';
 import { majorityOf } from '../../../src/failover/vote-count.js';
 
 function node(name: string, epoch = 0): KnownNode {
@@ -313,21 +313,21 @@ describe('a candidacy', () => {
   const voter = (name: string): ReturnType<typeof toNodeId> => toNodeId(name);
 
   it('waits 500 ms, up to 499 ms more at random, and a second for every better replica', () => {
-    const candidacy = new StandardCandidacy((bound) => bound - 1);
+    const candidacy = new StandardClusterCandidacy((bound) => bound - 1);
     expect(candidacy.step(0, { ...facts, rank: 2 })).toEqual({ kind: 'scheduled', delayMs: 2999, rank: 2 });
     expect(candidacy.step(0, { ...facts, rank: 2 })).toEqual({ kind: 'wait', untilMs: 2999, why: 'delay' });
     expect(candidacy.step(2999, { ...facts, rank: 2 })).toEqual({ kind: 'ask' });
   });
 
   it('waits longer when a better replica appears, never shorter', () => {
-    const candidacy = new StandardCandidacy(() => 0);
+    const candidacy = new StandardClusterCandidacy(() => 0);
     candidacy.step(0, facts);
     expect(candidacy.step(10, { ...facts, rank: 1 })).toEqual({ kind: 'postponed', rank: 1, addedMs: 1000 });
     expect(candidacy.step(20, facts)).toEqual({ kind: 'wait', untilMs: 1500, why: 'delay' });
   });
 
   it('wins with votes of a majority in its epoch, and counts each voter once', () => {
-    const candidacy = new StandardCandidacy(() => 0);
+    const candidacy = new StandardClusterCandidacy(() => 0);
     candidacy.step(0, facts);
     expect(candidacy.onVote(voter('early'), toEpoch(9))).toBe(false);
     expect(candidacy.step(500, facts)).toEqual({ kind: 'ask' });
@@ -341,7 +341,7 @@ describe('a candidacy', () => {
   });
 
   it('expires after twice the timeout, and begins again after four times the timeout', () => {
-    const candidacy = new StandardCandidacy(() => 0);
+    const candidacy = new StandardClusterCandidacy(() => 0);
     candidacy.step(0, facts);
     candidacy.step(500, facts);
     candidacy.onVotesRequested(toEpoch(8));
@@ -354,7 +354,7 @@ describe('a candidacy', () => {
   });
 
   it('of a manual failover asks for votes at once', () => {
-    const candidacy = new StandardCandidacy(() => 499);
+    const candidacy = new StandardClusterCandidacy(() => 499);
     const manual = { ...facts, isManual: true };
     expect(candidacy.step(7, manual)).toEqual({ kind: 'scheduled', delayMs: 0, rank: 0 });
     expect(candidacy.step(7, manual)).toEqual({ kind: 'ask' });
@@ -374,7 +374,7 @@ describe('the state of the cluster', () => {
 
   it('becomes ok on a master two seconds after its start', () => {
     const { view } = covered();
-    const state = new ServingState(false);
+    const state = new ClusterStateEvaluator(false);
     expect(state.evaluate(view, 1000, rules)).toBe(3000);
     expect(view.isServing).toBe(false);
     expect(state.evaluate(view, 3000, rules)).toBeNull();
@@ -384,14 +384,14 @@ describe('the state of the cluster', () => {
 
   it('becomes ok at once on a master that started without a nodes.conf', () => {
     const { view } = covered();
-    const state = new ServingState(true);
+    const state = new ClusterStateEvaluator(true);
     expect(state.evaluate(view, 1000, rules)).toBeNull();
     expect(view.isServing).toBe(true);
   });
 
   it('becomes ok as soon as all slots have owners in a new cluster', () => {
     const view = viewOf(node('a', 1), node('b', 2));
-    const state = new ServingState(true);
+    const state = new ClusterStateEvaluator(true);
     expect(state.evaluate(view, 1000, { ...rules, requiresFullCoverage: false })).toBeNull();
     expect(view.isServing).toBe(false);
     for (const slot of SlotSet.all()) view.setOwner(slot, [...view.nodes][slot % 2]);
@@ -409,7 +409,7 @@ describe('the state of the cluster', () => {
     ],
   ])('is correct when %s', (_what, change, requiresFullCoverage, isServing) => {
     const { view } = covered();
-    const state = new ServingState(false);
+    const state = new ClusterStateEvaluator(false);
     state.evaluate(view, 0, rules);
     change(view);
     state.evaluate(view, 5000, { ...rules, requiresFullCoverage });
@@ -418,7 +418,7 @@ describe('the state of the cluster', () => {
 
   it('fails at once in a minority, and is ok again only after a delay', () => {
     const { view, others } = covered();
-    const state = new ServingState(false);
+    const state = new ClusterStateEvaluator(false);
     state.evaluate(view, 0, rules);
     state.evaluate(view, 5000, rules);
     for (const other of others) other.health = 'suspected';

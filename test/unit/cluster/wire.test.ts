@@ -7,7 +7,7 @@ import { FrameReader } from '../../../src/cluster/bus/frame-reader.js';
 import type { Message, MessageBody, MessageHeader } from '../../../src/cluster/bus/message.js';
 import { SlotSet, type Slot } from '../../../src/cluster/view/slots.js';
 import { toEpoch } from '../../../src/failover/epoch.js';
-import { toNodeId } from '../../../src/failover/identity.js';
+import { toNodeId } from '../../../src/failover/node-ids.js';
 
 const ID = toNodeId('4da2a04d'.padEnd(40, '5'));
 const OTHER = toNodeId('a3b44608'.padEnd(40, '6'));

@@ -7,7 +7,7 @@
 import { toEpoch, type Epoch } from '../../../src/failover/epoch.js';
 import { Election } from '../../../src/failover/election.js';
 import type { ElectionAction, ElectionInput, ElectionFacts } from '../../../src/failover/election-types.js';
-import { toNodeId, type NodeId } from '../../../src/failover/identity.js';
+import { toNodeId, type NodeId } from '../../../src/failover/node-ids.js';
 import { VoteLedger, type Vote } from '../../../src/failover/vote-ledger.js';
 
 const SUBJECT = 'm';

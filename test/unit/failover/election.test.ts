@@ -8,7 +8,7 @@ import type {
   Elector,
 } from '../../../src/failover/election-types.js';
 import { LAST_EPOCH, toEpoch } from '../../../src/failover/epoch.js';
-import { toNodeId } from '../../../src/failover/identity.js';
+import { toNodeId } from '../../../src/failover/node-ids.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
 
 const A = toNodeId('a');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FailureAgreement, FailureReports } from '../../../src/failover/failure-agreement.js';
-import { toNodeId } from '../../../src/failover/identity.js';
+import { toNodeId } from '../../../src/failover/node-ids.js';
 
 const A = toNodeId('a');
 const B = toNodeId('b');

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { VEDETTE_VERSION } from '../../../src/base/config/version.js';
 import { formatVoterStatus, type VoterStatus } from '../../../src/failover/durable/voter-status.js';
-import type { GroupMember, GroupRecord } from '../../../src/failover/durable/group-record.js';
+import type { GroupMember, GroupRecord } from '../../../src/failover/durable/membership-record.js';
 import { formatTerm, NO_MEMBER, NO_TERM } from '../../../src/failover/durable/term.js';
 import { formatVoteRequest, type VoteRequest } from '../../../src/failover/durable/voter.js';
 import { MIN_PROTOCOL_VERSION, PROTOCOL_VERSION } from '../../../src/failover/protocol-version.js';

@@ -1,6 +1,6 @@
 /** When members name `accept-loss`, and when they refuse it. The time is virtual. */
 import { expect, test } from 'vitest';
-import { acceptLossRefusal } from '../../../src/member/decisions/accept-loss.js';
+import { acceptLossRefusal } from '../../../src/member/decisions/accept-loss-preconditions.js';
 import { ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { localViewOf, reportOf } from '../../support/reports.js';
 import { call, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';

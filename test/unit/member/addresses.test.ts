@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { Addresses } from '../../../src/instance/launch/member-files.js';
 import { KnownAddresses } from '../../../src/member/addresses/known-addresses.js';
-import { hostsForName } from '../../../src/member/addresses/listening.js';
+import { hostsForName } from '../../../src/member/addresses/bind-addresses.js';
 import { checkedList, parseMemberName } from '../../../src/member/model/member-list.js';
 import type { MemberSettings } from '../../../src/member/model/settings.js';
 import { DIRECTORY, ServedWorld } from '../../simulator/serve/served-world.js';

@@ -3,10 +3,10 @@ import { expect, test, vi } from 'vitest';
 import { impairLink } from '../../simulator/serve/gray-faults.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { createLogger } from '../../../src/base/log/logger.js';
-import { DetourNetwork } from '../../../src/member/detours/detours.js';
+import { TunnelFallbackNetwork } from '../../../src/member/detours/tunnel-fallback-network.js';
 import { tunnelHeader } from '../../../src/member/detours/tunnel.js';
 import { parseMemberNames, type MemberName } from '../../../src/member/model/member-list.js';
-import { InternalUsers } from '../../../src/member/model/users.js';
+import { InternalUsers } from '../../../src/member/model/internal-users.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 import { Counter, DEFAULT_TIMES } from '../../support/silent-machines.js';
 
@@ -145,7 +145,7 @@ test('searches for a path to an unresponsive server become rare, and do not end'
   const log = createLogger({ platform, level: 'nothing', file: '', role: 'P', format: 'redis' });
   const users = new InternalUsers(platform.hash, () => ({ secret: 'secret', other: null }));
   const relays = (): MemberName[] => parseMemberNames('a,b,c');
-  const detours = new DetourNetwork({ platform, network: platform.network, users, log, relays });
+  const detours = new TunnelFallbackNetwork({ platform, network: platform.network, users, log, relays });
   for (const host of GROUP.members) world.virtualWorld.network.partition('app', host);
   const isUnreachable = vi.fn(() => true);
   detours.suspect({ host: 'a', port: 16379 }, isUnreachable);

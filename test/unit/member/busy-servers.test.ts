@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
-import { headlineOf } from '../../../src/operations/monitoring/headline.js';
-import { assess } from '../../../src/operations/monitoring/model/assess.js';
+import { headlineOf } from '../../../src/operations/monitoring/status-headline.js';
+import { assess } from '../../../src/operations/monitoring/model/assess-topology.js';
 import { scrapeTopology } from '../../../src/operations/monitoring/web/metrics.js';
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';

@@ -1,7 +1,7 @@
 /** A group knows its dataset, and an empty, older or foreign one does not take its place. The time is virtual. */
 import { describe, expect, test } from 'vitest';
 import { infoFields } from '../../../src/client/info.js';
-import type { DataEvidence } from '../../../src/member/model/dataset.js';
+import type { DataEvidence } from '../../../src/member/model/dataset-identity.js';
 import { compareDatasets } from '../../../src/replication/dataset/dataset-comparison.js';
 import type { DatasetIdentity } from '../../../src/replication/dataset/identity.js';
 import { identityInInfo } from '../../../src/replication/dataset/info-fields.js';

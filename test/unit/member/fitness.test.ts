@@ -6,7 +6,7 @@ import {
   isWorthReporting,
   weaknessesOf,
   type ServerFitness,
-} from '../../../src/member/decisions/fitness.js';
+} from '../../../src/member/decisions/master-fitness.js';
 import type { MemberName } from '../../../src/member/model/member-list.js';
 
 type Traits = Partial<ServerFitness['delaysMs'] & ServerFitness>;

@@ -1,14 +1,17 @@
 /** The file of the volume generations, which is overwritten in place. */
 import { expect, test } from 'vitest';
 import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
-import { GenerationsFile, type Generations } from '../../../src/member/admission/generations-file.js';
+import {
+  VolumeGenerationsFile,
+  type Generations,
+} from '../../../src/member/admission/volume-generations-file.js';
 
 const PATH = '/generations.txt';
 
 function openFile() {
   const world = new VirtualWorld();
   const process = world.createProcess('member', { host: 'a' });
-  const file = new GenerationsFile(process, PATH);
+  const file = new VolumeGenerationsFile(process, PATH);
   const write = (generations: Generations): Error | null | undefined => {
     let outcome: Error | null | undefined;
     process.post(() => file.write(generations, (error) => (outcome = error)));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { stepClock } from '../../simulator/serve/gray-faults.js';
-import { DatasetClock } from '../../../src/engine/server/dataset-clock.js';
-import { decideCorrection } from '../../../src/member/decisions/group-time.js';
+import { ExpiryClock } from '../../../src/engine/server/expiry-clock.js';
+import { decideCorrection } from '../../../src/member/decisions/majority-clock.js';
 import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
 test.each<[string, number, number[], number | null, number | null]>([
@@ -19,7 +19,7 @@ test.each<[string, number, number[], number | null, number | null]>([
 
 test('a correction from before a step of the clock is refused', () => {
   let wallMs = 1000;
-  const clock = new DatasetClock({ nowMs: () => wallMs, monotonicMs: () => 0, utcOffsetMs: () => 0 });
+  const clock = new ExpiryClock({ nowMs: () => wallMs, monotonicMs: () => 0, utcOffsetMs: () => 0 });
   expect(clock.correct(0, 1000)).toBe(true);
   wallMs = 60_000;
   expect(clock.correct(0, 1000)).toBe(false);

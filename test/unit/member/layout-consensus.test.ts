@@ -1,8 +1,8 @@
 /** Members propose different layouts, and see each other's votes late or not at all. One may lose its disk. */
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../src/base/platform/virtual/seeded-random.js';
-import { decideConsensus } from '../../../src/member/decisions/layout-consensus.js';
-import type { Layout, LayoutVote, ShardedLayout } from '../../../src/member/model/layout.js';
+import { decideConsensus } from '../../../src/member/decisions/shard-layout-consensus.js';
+import type { Layout, LayoutVote, ShardedLayout } from '../../../src/member/model/shard-layout.js';
 import { parseMemberName } from '../../../src/member/model/member-list.js';
 
 const names = ['a', 'b', 'c', 'newcomer'].map((host) => parseMemberName(host));

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { sizeOf } from '../../../src/member/decisions/group-size.js';
-import { firstSlots, leavingShards, nextLayout } from '../../../src/member/decisions/layout.js';
+import { sizeOf } from '../../../src/member/decisions/durable-mode-switch.js';
+import { firstSlots, leavingShards, nextLayout } from '../../../src/member/decisions/cluster-shard-layout.js';
 import { checkedList, parseMemberName, type MemberName } from '../../../src/member/model/member-list.js';
-import type { Layout } from '../../../src/member/model/report.js';
+import type { Layout } from '../../../src/member/model/status-report.js';
 
 /** The letter of a name is its zone. */
 const names = (text: string): MemberName[] =>

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { createLogger } from '../../../src/base/log/logger.js';
 import { parseMemberName } from '../../../src/member/model/member-list.js';
-import { waitingFor } from '../../../src/member/model/conditions.js';
-import { ConditionLog } from '../../../src/member/condition-log.js';
+import { waitingFor } from '../../../src/member/model/status-conditions.js';
+import { StatusConditionLog } from '../../../src/member/status-condition-log.js';
 import { corruptFiles } from '../../simulator/serve/file-corruption.js';
 import { ServedWorld } from '../../simulator/serve/served-world.js';
 import { ComponentLogFilter } from '../../../src/apps/vedette/serve/component-log-filter.js';
@@ -66,7 +66,7 @@ test.each([
 test('a wait is one notice and one warning, although its reason changes', () => {
   const world = new ServedWorld();
   const platform = world.virtualWorld.createProcess('a');
-  const notes = new ConditionLog(
+  const notes = new StatusConditionLog(
     platform.clock,
     createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' }),
   );

@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { NodeHashing } from '../../../src/base/platform/node/hashing.js';
 import type { Clock } from '../../../src/base/platform/platform.js';
-import type { Ledger } from '../../../src/member/access/ledger.js';
+import type { ConfigLedger } from '../../../src/member/access/config-ledger.js';
 import { Passwords } from '../../../src/member/access/passwords.js';
 import type { GroupView } from '../../../src/member/decisions/group-view.js';
-import type { PasswordRecord } from '../../../src/member/model/shared-ledger.js';
-import { passwordHash } from '../../../src/member/model/users.js';
+import type { PasswordRecord } from '../../../src/member/model/config-ledger-messages.js';
+import { passwordHash } from '../../../src/member/model/internal-users.js';
 
 const hash = new NodeHashing();
 const [OLD, NEW] = ['old', 'new'].map((password) => passwordHash(hash, password));
@@ -20,7 +20,11 @@ function memberWithRecord(): (atMs: number, hashesOfSecond: string[]) => string[
     recordPasswords: (records: readonly PasswordRecord[]) => (noted = records),
   };
   const clock = { monotonicMs: () => nowMs } as Clock;
-  const passwords = new Passwords({ hash, clock }, { passwords: () => ['old'] }, ledger as unknown as Ledger);
+  const passwords = new Passwords(
+    { hash, clock },
+    { passwords: () => ['old'] },
+    ledger as unknown as ConfigLedger,
+  );
   return (atMs, hashesOfSecond) => {
     nowMs = atMs;
     const all = [[OLD], hashesOfSecond, [OLD]].map((passwordHashes, index) => ({

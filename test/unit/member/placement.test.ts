@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { placeShards, type Machine } from '../../../src/member/decisions/placement.js';
+import { placeShards, type Machine } from '../../../src/member/decisions/shard-placement.js';
 import { parseMemberName, type MemberName } from '../../../src/member/model/member-list.js';
 import { SEED } from '../../support/fixed-seeds.js';
 

@@ -3,9 +3,9 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { reshard, type ReshardFlags } from '../../../src/apps/vedette/reshard/reshard.js';
-import { Screen } from '../../../src/apps/vedette/screen.js';
+import { OutputPrinter } from '../../../src/apps/vedette/output-printer.js';
 import { MemberClient } from '../../../src/apps/vedette/serve/member-client.js';
-import { PLAIN_COMMANDS } from '../../../src/operations/monitoring/model/managed/admin-command-steps.js';
+import { PLAIN_COMMANDS } from '../../../src/operations/monitoring/model/managed/admin-command-advice.js';
 import { readStatus } from '../../../src/apps/vedette/status/status.js';
 import { accessToMembers } from '../../../src/apps/vedette/target-flags.js';
 import { resync } from '../../../src/apps/vedette/verify/resync.js';
@@ -172,7 +172,12 @@ test('status and verify name shards and machines', LIMIT, async () => {
   const world = formed({ ...THREE, shardCount: 2 });
   const check = (command: typeof verify, host: string): Promise<string> =>
     run(world, (access, terminal) =>
-      command(access, new Screen(terminal, access.machine, false), parseMemberName(host), PLAIN_COMMANDS),
+      command(
+        access,
+        new OutputPrinter(terminal, access.machine, false),
+        parseMemberName(host),
+        PLAIN_COMMANDS,
+      ),
     );
   expect(await status(world)).toMatch(/^HEALTHY.* any one member\. .*b\/shard-2 master up 8192/);
   call(world, 'a', 'EVAL', "redis.set_repl(redis.REPL_NONE) redis.call('SET', KEYS[1], 1)", '1', 'a');

@@ -4,7 +4,7 @@ import { isError } from '../../../src/base/platform/is-error.js';
 import { NodeHashing } from '../../../src/base/platform/node/hashing.js';
 import { stampOf, type Keyring } from '../../../src/member/model/keyring.js';
 import { parseMemberName } from '../../../src/member/model/member-list.js';
-import { passwordLogin, passwordToken, InternalUsers } from '../../../src/member/model/users.js';
+import { passwordLogin, passwordToken, InternalUsers } from '../../../src/member/model/internal-users.js';
 import {
   parseResponse,
   commandOf,

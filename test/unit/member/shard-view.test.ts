@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { ShardView } from '../../../src/member/decisions/shard-view.js';
-import type { NamedShard } from '../../../src/member/model/layout.js';
+import type { NamedShard } from '../../../src/member/model/shard-layout.js';
 import { parseMemberName } from '../../../src/member/model/member-list.js';
-import type { ServerReport } from '../../../src/member/model/report.js';
+import type { ServerReport } from '../../../src/member/model/status-report.js';
 
 const [STAYING, LEAVING] = ['a', 'b'].map((host) => parseMemberName(host));
 

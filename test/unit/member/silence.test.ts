@@ -1,6 +1,6 @@
 /** A silent machine is replaced in half a second, and a busy server is not. The time is virtual. */
 import { describe, expect, test } from 'vitest';
-import { SilenceLimit } from '../../../src/member/liveness/silence-limit.js';
+import { AdaptiveHeartbeatTimeout } from '../../../src/member/liveness/adaptive-heartbeat-timeout.js';
 import type { ServedOptions, ServedWorld } from '../../simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
@@ -165,21 +165,21 @@ test('the status has the time in force', async () => {
 
 describe('the limit of a silence', () => {
   test('grows with the round trip, but not with one slow answer', () => {
-    const limit = new SilenceLimit(3000);
+    const limit = new AdaptiveHeartbeatTimeout(3000);
     expect(limit.at(0)).toBe(400);
     for (const ms of [60, 900]) limit.recordRoundTrip(ms);
     expect(limit.at(0)).toBe(580);
   });
 
   test('stays above a silence for a quarter of an hour, and then shrinks', () => {
-    const limit = new SilenceLimit(3000);
+    const limit = new AdaptiveHeartbeatTimeout(3000);
     limit.recordSilence(0, 1000);
     limit.recordSilence(10 * MINUTE_MS, 260);
     expect([0, 15, 16, 17].map((minutes) => limit.at(minutes * MINUTE_MS))).toEqual([1500, 1500, 750, 400]);
   });
 
   test('stays while similar silences come again, and never exceeds the timeout', () => {
-    const limit = new SilenceLimit(3000);
+    const limit = new AdaptiveHeartbeatTimeout(3000);
     limit.recordSilence(0, 2500);
     limit.recordSilence(10 * MINUTE_MS, 2000);
     expect(limit.at(25 * MINUTE_MS)).toBe(3000);

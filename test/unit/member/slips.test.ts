@@ -1,8 +1,8 @@
 /** Single commands of an operator that must not leave a group of `vedette serve` down or without a spare. */
 import { expect, test } from 'vitest';
-import { FENCE } from '../../../src/instance/administration/harmful-values.js';
+import { FENCE } from '../../../src/instance/administration/unsafe-config-values.js';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
-import { acceptLossRefusal } from '../../../src/member/decisions/accept-loss.js';
+import { acceptLossRefusal } from '../../../src/member/decisions/accept-loss-preconditions.js';
 import { ServedClient } from '../../simulator/serve/served-client.js';
 import { DIRECTORY, PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { localViewOf, reportOf } from '../../support/reports.js';

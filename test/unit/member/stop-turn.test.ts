@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { awaitedStartingMember, decideStop } from '../../../src/member/decisions/shutdown-order.js';
-import type { Report } from '../../../src/member/model/report.js';
+import type { Report } from '../../../src/member/model/status-report.js';
 import type { ServedOptions, ServedWorld } from '../../simulator/serve/served-world.js';
 import { gracefulStop } from '../../../src/apps/vedette/serve/graceful-stop.js';
 import { reportOf } from '../../support/reports.js';

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { infoFields } from '../../../src/client/info.js';
 import { readServer } from '../../../src/operations/backup/taking/server-state.js';
-import type { Servers } from '../../../src/operations/backup/taking/servers.js';
+import type { SourceConnections } from '../../../src/operations/backup/taking/source-connections.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { PASSWORD, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
@@ -93,7 +93,10 @@ describe('an external replica', () => {
     const ask = connect(world, 'a', 16379);
     ask('AUTH', PASSWORD);
     const info = (_: unknown, sections: string[]) => Promise.resolve(infoFields(ask('INFO', ...sections)));
-    const { replicas } = await readServer({ info } as unknown as Servers, { host: 'a', port: 16379 });
+    const { replicas } = await readServer({ info } as unknown as SourceConnections, {
+      host: 'a',
+      port: 16379,
+    });
     expect(replicas.map(({ host }) => host).sort()).toEqual(['b', 'c']);
   });
 });

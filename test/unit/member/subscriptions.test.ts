@@ -5,7 +5,7 @@ import { ConnectionEnd } from '../../../src/base/platform/virtual/network/connec
 import { ClientConnection } from '../../../src/client/connection.js';
 import type { Reply } from '../../../src/client/reply.js';
 import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
-import { passwordHash, passwordToken } from '../../../src/member/model/users.js';
+import { passwordHash, passwordToken } from '../../../src/member/model/internal-users.js';
 import { parseResponse, commandOf, type Topic } from '../../../src/member/peers/protocol.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 import { Counter, DEFAULT_TIMES } from '../../support/silent-machines.js';

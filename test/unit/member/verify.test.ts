@@ -2,9 +2,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
-import { Screen } from '../../../src/apps/vedette/screen.js';
+import { OutputPrinter } from '../../../src/apps/vedette/output-printer.js';
 import { MemberClient } from '../../../src/apps/vedette/serve/member-client.js';
-import { PLAIN_COMMANDS } from '../../../src/operations/monitoring/model/managed/admin-command-steps.js';
+import { PLAIN_COMMANDS } from '../../../src/operations/monitoring/model/managed/admin-command-advice.js';
 import { resync } from '../../../src/apps/vedette/verify/resync.js';
 import { verify } from '../../../src/apps/vedette/verify/verify.js';
 import type { MemberName } from '../../../src/member/model/member-list.js';
@@ -25,7 +25,7 @@ async function run(
   const access = new MemberClient(platform, { password: PASSWORD });
   const ending = command(
     access,
-    new Screen(terminal, platform, false),
+    new OutputPrinter(terminal, platform, false),
     `${host}:6379` as MemberName,
     PLAIN_COMMANDS,
   ).then((status) => `${status} ${terminal.output}`, String);

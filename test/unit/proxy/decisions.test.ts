@@ -2,16 +2,16 @@
 import { describe, expect, it } from 'vitest';
 import { effectOf, Kind } from '../../../src/proxy/commands/kinds.js';
 import { kindOfName } from '../../../src/proxy/commands/command-table.js';
-import { RefusalClassifier } from '../../../src/proxy/commands/refusals.js';
-import { BLOCKED_BY_DISK } from '../../../src/replication/group/acknowledgement-gate.js';
-import { ElementPrefixes } from '../../../src/proxy/framing/element-prefixes.js';
+import { RefusalClassifier } from '../../../src/proxy/commands/retryable-errors.js';
+import { BLOCKED_BY_DISK } from '../../../src/replication/group/write-quorum-gate.js';
+import { ArrayElementPrefixes } from '../../../src/proxy/framing/array-element-prefixes.js';
 import {
   decideDispositions,
   failuresOf,
   type CommandInFlight,
   type KnownOutcome,
   type Disposition,
-} from '../../../src/proxy/in-flight/dispositions.js';
+} from '../../../src/proxy/in-flight/resend-decisions.js';
 import {
   judgeSilence,
   NO_SUSPICION,
@@ -180,7 +180,7 @@ describe('a server has ended a link on purpose', () => {
 
 it('the elements of an array are found in its pieces', () => {
   const found: string[] = [];
-  const elements = new ElementPrefixes((index, beginning) =>
+  const elements = new ArrayElementPrefixes((index, beginning) =>
     found.push(`${index} ${beginning.latin1Slice(0, 3)}`),
   );
   for (const piece of ['*2\r\n$600\r\n', 'x'.repeat(600), '\r\n:1\r\n+OK\r\n', '-ERR\r\n'])

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Connection, TurnEnd } from '../../../src/base/platform/platform.js';
 import { CommandQueue } from '../../../src/proxy/state/command-queue.js';
-import { withServerCursor, withTaggedCursor } from '../../../src/proxy/commands/cursors.js';
+import { withServerCursor, withTaggedCursor } from '../../../src/proxy/commands/scan-cursors.js';
 import { Kind } from '../../../src/proxy/commands/kinds.js';
 import { withRemainingTimeout } from '../../../src/proxy/commands/timeouts.js';
 import { BufferPool } from '../../../src/proxy/framing/buffer-pool.js';

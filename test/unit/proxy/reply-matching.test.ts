@@ -1,12 +1,12 @@
 /** A client never gets the reply of another command, even if the proxy and the master disagree about the commands. */
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Lane } from '../../../src/proxy/cluster/lanes/lane.js';
+import { ShardConnection } from '../../../src/proxy/cluster/lanes/shard-connection.js';
 import { ReplyOrder } from '../../../src/proxy/cluster/order/reply-order.js';
 import type { Output } from '../../../src/proxy/framing/output.js';
 import { CommandSequence } from '../../../src/proxy/links/command-sequence.js';
 import { LinkWriter } from '../../../src/proxy/links/link-writer.js';
-import { matchOutcome } from '../../../src/proxy/sessions/outcome-check.js';
+import { matchOutcome } from '../../../src/proxy/sessions/stored-reply-verification.js';
 import { CommandQueue } from '../../../src/proxy/state/command-queue.js';
 import { NO_TAG, tagOf } from '../../../src/base/resp/reply-tags.js';
 import { patch, type Patch } from '../../simulation/mutations/patch.js';
@@ -149,10 +149,10 @@ describe('in front of a cluster the client is disconnected', () => {
     const client = cluster.connect();
     untilTestEnds(
       patch(
-        Lane,
+        ShardConnection,
         'add',
         (original) =>
-          function (this: Lane) {
+          function (this: ShardConnection) {
             original.call(this, Buffer.from(reply));
           },
       ),

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Backlog, type BacklogCursor } from '../../../src/replication/backlog.js';
-import { toOffset } from '../../../src/replication/identity.js';
+import { toOffset } from '../../../src/replication/ids-and-offsets.js';
 
 const KIB = 1024;
 const SIZE = 16 * KIB;

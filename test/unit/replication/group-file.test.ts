@@ -15,7 +15,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { MemberId } from '../../../src/failover/durable/term.js';
 import { newWitness } from '../../../src/failover/durable/witness.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
-import { GroupFile } from '../../../src/replication/group/group-file.js';
+import { GroupStateFile } from '../../../src/replication/group/group-state-file.js';
 
 const { disk } = createNodePlatform();
 const STATE = newWitness('a'.repeat(40) as MemberId);
@@ -23,11 +23,11 @@ let root = '';
 let path = '';
 
 function write(): Promise<string | null> {
-  return new Promise((resolve) => new GroupFile(disk, path).write(STATE, resolve));
+  return new Promise((resolve) => new GroupStateFile(disk, path).write(STATE, resolve));
 }
 
 function isCopy(at = path): boolean {
-  return new GroupFile(disk, at).read().isFileCopied;
+  return new GroupStateFile(disk, at).read().isFileCopied;
 }
 
 beforeEach(async () => {
@@ -41,7 +41,7 @@ afterEach(() => rmSync(root, { recursive: true }));
 
 test('it is the original after a move of its folder', () => {
   renameSync(join(root, 'folder'), join(root, 'moved'));
-  expect(new GroupFile(disk, join(root, 'moved/group.json')).read()).toEqual({
+  expect(new GroupStateFile(disk, join(root, 'moved/group.json')).read()).toEqual({
     saved: STATE,
     isFileCopied: false,
   });
@@ -78,6 +78,6 @@ test('a hard link in another folder is a copy', () => {
 test('an edit keeps an original and a copy what they are', () => {
   const copy = join(root, 'copy.json');
   writeFileSync(copy, readFileSync(path));
-  for (const each of [path, copy]) new GroupFile(disk, each).editSync((text) => `${text}\n`);
+  for (const each of [path, copy]) new GroupStateFile(disk, each).editSync((text) => `${text}\n`);
   expect([isCopy(), isCopy(copy)]).toEqual([false, true]);
 });

@@ -1,7 +1,7 @@
 /** Three machines with a server and a sentinel each, and a mistake in `sentinel.conf`. The time is virtual. */
 import { expect, test } from 'vitest';
-import { assess } from '../../../src/operations/monitoring/model/assess.js';
-import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
+import { assess } from '../../../src/operations/monitoring/model/assess-topology.js';
+import { TopologySurvey } from '../../../src/operations/monitoring/reading/topology-survey.js';
 import { addressOf as instanceAt } from '../../../src/sentinel/instances/address.js';
 import { isUnreachableFrom } from '../../../src/sentinel/instances/loopback.js';
 import { basicServerLines } from '../../simulator/world/simulated-sentinels.js';
@@ -51,7 +51,7 @@ function warningsAt(world: SentinelWorld, host: string): string[] {
 
 async function statusAt(world: SentinelWorld, host: string): Promise<string> {
   const seeds = [{ host: world.address(host), port: SENTINEL_PORT }];
-  const survey = new Survey(world.virtualWorld.createProcess(`status-${host}`), {
+  const survey = new TopologySurvey(world.virtualWorld.createProcess(`status-${host}`), {
     mode: 'sentinel',
     seeds,
     name: null,

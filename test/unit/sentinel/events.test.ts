@@ -1,7 +1,7 @@
 /** The texts of events in logs and messages, which are Redis Sentinel's. */
 import { describe, expect, it } from 'vitest';
 import { toEpoch } from '../../../src/failover/epoch.js';
-import { toNodeId, type PeerReference } from '../../../src/failover/identity.js';
+import { toNodeId, type PeerReference } from '../../../src/failover/node-ids.js';
 import { renderEvent, type Occurrence } from '../../../src/sentinel/events.js';
 
 const ID = toNodeId('62fb0fe3c3234bd95790c5b55148945340d0c844');

@@ -4,7 +4,7 @@ import { ClientConnection } from '../../../src/client/connection.js';
 import { MasterDiscovery } from '../../../src/client/master-discovery.js';
 import { toEpoch } from '../../../src/failover/epoch.js';
 import { Monitor } from '../../../src/operations/monitoring/live/monitor.js';
-import { Survey } from '../../../src/operations/monitoring/reading/survey.js';
+import { TopologySurvey } from '../../../src/operations/monitoring/reading/topology-survey.js';
 import { bulk, ScriptedInstance } from '../../support/scripted-instance.js';
 import { MASTER_NAME, SENTINEL_PORT, SentinelWorld, SERVER_PORT } from '../../support/sentinel-world.js';
 
@@ -190,7 +190,7 @@ test('a verified sentinel confirms a master of which the known, running server h
 test('vedette status reads all servers, but does not log in at the one that only a false sentinel names', async () => {
   const group = new Deployment(RIGHTS['may not list clients']);
   group.forge(group.falseSentinel.host, FORGED_ID);
-  const survey = new Survey(group.virtualWorld.createProcess('status'), {
+  const survey = new TopologySurvey(group.virtualWorld.createProcess('status'), {
     mode: 'sentinel',
     seeds: [{ host: group.address('sentinel-1'), port: SENTINEL_PORT }],
     name: null,

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { CommandLink } from '../../../src/client/command-link.js';
 import type { Reply } from '../../../src/client/reply.js';
 import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
-import { InputClock } from '../../../src/sentinel/input-clock.js';
+import { ProcessedInputClock } from '../../../src/sentinel/processed-input-clock.js';
 import { OtherMasters } from '../../simulator/world/other-masters.js';
 import { SENTINEL_PORT, SentinelWorld } from '../../support/sentinel-world.js';
 
@@ -122,7 +122,7 @@ it('a sentinel is still watched when the master that its link was opened for is 
 it('the clock for silence stays behind while a turn of the event loop has not read its input', () => {
   const world = new VirtualWorld();
   const process = world.createProcess('sentinel');
-  const clock = new InputClock(process, 200);
+  const clock = new ProcessedInputClock(process, 200);
   const startMs = process.clock.monotonicMs();
   clock.tick();
   world.advance(3000);
@@ -135,7 +135,7 @@ it('the clock for silence stays behind while a turn of the event loop has not re
 it('overdue work does not run without a pause while that clock is behind', () => {
   const world = new VirtualWorld();
   const process = world.createProcess('sentinel');
-  const clock = new InputClock(process, 200);
+  const clock = new ProcessedInputClock(process, 200);
   clock.tick();
   world.advance(3000);
   clock.tick();

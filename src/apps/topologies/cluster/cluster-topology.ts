@@ -8,11 +8,11 @@ import { clusterProblem, memberOf, viewOf } from './cluster-readiness.js';
 import { coversSlot } from './cluster-view.js';
 import { linesWith, resumedConfiguration, serverConfiguration } from '../configuration.js';
 import { ACKNOWLEDGEMENTS, acknowledgementsFor, durableDirectives } from '../durability.js';
-import { guardSetting } from '../guards.js';
+import { guardSetting } from '../data-loss-guard-setting.js';
 import type { SavedCluster } from '../saved-topology.js';
 import { Member } from '../member.js';
 import type { Engine } from '../programs.js';
-import { isAtLeast, productOf } from '../stock-programs.js';
+import { isAtLeast, productOf } from '../stock-executables.js';
 import {
   linesOf,
   repeatEngine,

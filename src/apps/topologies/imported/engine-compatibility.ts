@@ -3,7 +3,7 @@ import { directiveNameOf } from '../../../base/config/server-config.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { MemberPool } from '../member-pool.js';
 import { nameOfEngine, type Engine } from '../programs.js';
-import type { LineArgs } from './access.js';
+import type { LineArgs } from './imported-logins.js';
 import { VEDETTE_MASTER_SETTINGS } from './allowed-directives.js';
 import type { ImportedConfiguration } from './imported-configuration.js';
 

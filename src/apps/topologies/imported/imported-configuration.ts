@@ -14,10 +14,10 @@ import {
   needsLogin,
   type Access,
   type LineArgs,
-} from './access.js';
-import type { Sources } from './blocking-lines.js';
-import { filterLines, type FilteredFile } from './filtered-file.js';
-import { badLine, readSourceFile, type SourceFile, type SourceLine } from './source-lines.js';
+} from './imported-logins.js';
+import type { Sources } from './config-line-diagnosis.js';
+import { filterLines, type FilteredFile } from './config-line-filter.js';
+import { badLine, readSourceFile, type SourceFile, type SourceLine } from './config-file-reader.js';
 
 export interface ConfigurationFiles {
   readonly config?: string;

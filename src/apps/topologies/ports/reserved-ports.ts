@@ -10,7 +10,7 @@
 import { pushAll } from '../../../base/platform/arrays.js';
 import type { Listener, Platform } from '../../../base/platform/platform.js';
 import { ephemeralPorts } from './ephemeral-ports.js';
-import { isPortFree, type PortPlatform } from './ports.js';
+import { isPortFree, type PortPlatform } from './port-availability.js';
 
 const HOST = '127.0.0.1';
 const FIRST_PORT = 10_240;

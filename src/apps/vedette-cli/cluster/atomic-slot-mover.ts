@@ -12,7 +12,7 @@ import type { SlotMove } from './key-transfer.js';
 import type { MoveProgress } from './move-progress.js';
 import type { ClusterNode } from './node.js';
 import type { ClusterSession } from './session.js';
-import { lacksMemory, parseSlotExports, type SlotExportEntry } from './slot-exports.js';
+import { lacksMemory, parseSlotExports, type SlotExportEntry } from './slot-migrations-reply.js';
 import { countKeys } from './check.js';
 
 const POLL_INTERVAL_MS = 50;

@@ -3,7 +3,7 @@
  * nodes. `fix` runs the same checks with repairs.
  */
 import { SlotSet } from '../../../cluster/view/slots.js';
-import { nodesAgree } from './agreement.js';
+import { nodesAgree } from './slot-config-agreement.js';
 import type { Cluster } from './cluster.js';
 import type { ClusterNode } from './node.js';
 import type { ClusterSession } from './session.js';

@@ -3,7 +3,7 @@ import { pushAll } from '../../../base/platform/arrays.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { durationMs } from '../durations.js';
 import { CliError } from '../errors.js';
-import { leadingFraction, leadingInteger } from '../leading-number.js';
+import { leadingFraction, leadingInteger } from '../number-parsing.js';
 import { isRedisUri, parseRedisUri } from '../uri.js';
 
 export interface ClusterOptions {

@@ -9,7 +9,7 @@ import type { Credentials } from '../../../client/credentials.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import type { Clock } from '../../../base/platform/platform.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
-import { BatchSize } from './batch-size.js';
+import { MigrateBatchSize } from './migrate-batch-size.js';
 import { ClusterManagerError, AlreadyReported, NodeReplyError } from './errors.js';
 import type { ClusterNode } from './node.js';
 import type { Report } from './report.js';
@@ -58,7 +58,7 @@ export function keysToMove({ source, slot }: SlotMove): Promise<string[]> {
 }
 
 export class KeyTransfer {
-  private readonly sizes = new Map<MovingNode, BatchSize>();
+  private readonly sizes = new Map<MovingNode, MigrateBatchSize>();
 
   constructor(
     private readonly settings: TransferSettings,
@@ -98,11 +98,11 @@ export class KeyTransfer {
     return (await left) ?? [];
   }
 
-  private sizeFor(source: MovingNode): BatchSize {
+  private sizeFor(source: MovingNode): MigrateBatchSize {
     const known = this.sizes.get(source);
     if (known !== undefined) return known;
     const inBackground = source.servesDuringMigrate ? KEYS_IN_BACKGROUND : null;
-    const size = new BatchSize(this.settings.keysPerMigrate ?? inBackground);
+    const size = new MigrateBatchSize(this.settings.keysPerMigrate ?? inBackground);
     this.sizes.set(source, size);
     return size;
   }

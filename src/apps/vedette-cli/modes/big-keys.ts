@@ -5,7 +5,7 @@ import { CliError } from '../errors.js';
 import { percentage, twoDecimals } from './number-format.js';
 import { databaseSize, KeyspaceWalk } from './keyspace-walk.js';
 import type { Mode, ModeContext } from './mode.js';
-import { ModeServer } from './mode-server.js';
+import { ModeConnection } from './mode-connection.js';
 
 interface TypeStatistics {
   readonly name: string;
@@ -54,7 +54,7 @@ class BigKeys {
 
   async run(): Promise<number> {
     const { terminal, options } = this.context;
-    const server = await ModeServer.connect(this.context);
+    const server = await ModeConnection.connect(this.context);
     const walk = new KeyspaceWalk(this.context, server);
     const keyCount = await databaseSize(server);
     terminal.write(
@@ -79,7 +79,7 @@ class BigKeys {
     return figures;
   }
 
-  private async inspect(server: ModeServer, keys: readonly string[]): Promise<void> {
+  private async inspect(server: ModeConnection, keys: readonly string[]): Promise<void> {
     const typeReplies = await server.requestAll(keys.map((key) => ['TYPE', key]));
     const found = keys.flatMap((key, index) => {
       const type = this.typeOf(key, typeReplies[index]!);

@@ -5,7 +5,7 @@ import { CliError } from '../errors.js';
 import { percentage } from './number-format.js';
 import { databaseSize, KeyspaceWalk } from './keyspace-walk.js';
 import type { Mode, ModeContext } from './mode.js';
-import { ModeServer } from './mode-server.js';
+import { ModeConnection } from './mode-connection.js';
 
 const MAX_KEYS_SHOWN = 16;
 const REPORT_EVERY_KEYS = 1_000_000;
@@ -14,7 +14,7 @@ const PAUSE_EVERY_SCANS = 100;
 
 export const hotKeys: Mode = async (context) => {
   const { terminal, options } = context;
-  const server = await ModeServer.connect(context);
+  const server = await ModeConnection.connect(context);
   const walk = new KeyspaceWalk(context, server);
   const keyCount = await databaseSize(server);
   const ranking = new HotKeyRanking();

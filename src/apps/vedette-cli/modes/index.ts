@@ -1,7 +1,7 @@
 /** All modes with their options. */
 import { MODE_NAMES, type ModeName, type ModeOptions } from '../mode-options.js';
 import { bigKeys, memoryKeys } from './big-keys.js';
-import { checkHints, showHint } from './hints.js';
+import { checkHints, showHint } from './hint-testing.js';
 import { hotKeys } from './hot-keys.js';
 import { intrinsicLatency } from './intrinsic-latency.js';
 import { latencyDistribution } from './latency-distribution.js';

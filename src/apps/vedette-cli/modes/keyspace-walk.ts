@@ -2,7 +2,7 @@
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { CliError } from '../errors.js';
 import type { ModeContext } from './mode.js';
-import type { ModeServer } from './mode-server.js';
+import type { ModeConnection } from './mode-connection.js';
 
 export class KeyspaceWalk {
   /** True after Ctrl-C. */
@@ -12,7 +12,7 @@ export class KeyspaceWalk {
 
   constructor(
     { platform, options }: ModeContext,
-    private readonly server: ModeServer,
+    private readonly server: ModeConnection,
     private readonly settings: { readonly pattern: string | null; readonly count: number } = options.modes,
   ) {
     this.stopListening = platform.processes.onSignal('SIGINT', () => (this.isCancelled = true));
@@ -44,7 +44,7 @@ export class KeyspaceWalk {
 }
 
 /** @throws CliError when the server returns an error */
-export async function databaseSize(server: ModeServer): Promise<number> {
+export async function databaseSize(server: ModeConnection): Promise<number> {
   const reply = await server.request('DBSIZE');
   if (reply.type === 'integer') return Number(reply.digits);
   throw new CliError(

@@ -1,7 +1,7 @@
 /** `--latency-dist`: prints the latencies of PING as one line of coloured characters per second. */
 import { supportsEscapeCodes } from '../../../base/platform/terminal.js';
 import type { Mode } from './mode.js';
-import { ModeServer } from './mode-server.js';
+import { ModeConnection } from './mode-connection.js';
 import { SAMPLE_EVERY_MS } from './latency.js';
 
 const DEFAULT_INTERVAL_MS = 1000;
@@ -28,7 +28,7 @@ export const latencyDistribution: Mode = async (context) => {
   const colours = options.modes.isMonochrome ? GREYS : COLOURS;
   const palette = isPlain ? null : colours;
   const intervalMs = options.intervalMs || DEFAULT_INTERVAL_MS;
-  const server = await ModeServer.connect(context);
+  const server = await ModeConnection.connect(context);
   let spectrum = new LatencySpectrum();
   let startMs = platform.clock.monotonicMs();
   for (let lines = 0; ;) {

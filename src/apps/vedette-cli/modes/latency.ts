@@ -4,7 +4,7 @@ import { writeStyledText } from '../styled-text.js';
 import type { OutputMode } from '../reply-format.js';
 import { twoDecimals } from './number-format.js';
 import type { Mode } from './mode.js';
-import { ModeServer } from './mode-server.js';
+import { ModeConnection } from './mode-connection.js';
 
 export const SAMPLE_EVERY_MS = 10;
 const RANGE_MS = 15_000;
@@ -18,7 +18,7 @@ export const latency: Mode = async (context) => {
   const hasHistory = options.modes.chosen.has('latency-history');
   const rangeMs = options.intervalMs || RANGE_MS;
   const singleRangeMs = options.intervalMs || SINGLE_RANGE_MS;
-  const server = await ModeServer.connect(context);
+  const server = await ModeConnection.connect(context);
   let samples = new LatencySamples();
   let startMs = clock.monotonicMs();
   for (;;) {

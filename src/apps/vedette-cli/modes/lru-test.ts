@@ -3,7 +3,7 @@ import type { Randomness } from '../../../base/platform/platform.js';
 import { CliError } from '../errors.js';
 import { twoDecimals } from './number-format.js';
 import type { Mode } from './mode.js';
-import { ModeServer } from './mode-server.js';
+import { ModeConnection } from './mode-connection.js';
 
 const CYCLE_MS = 1000;
 const COMMANDS_PER_BATCH = 250;
@@ -17,7 +17,7 @@ export const lruTest: Mode = async (context) => {
   const keyCount = options.modes.lruKeys;
   const key = (): string => `lru:${skewedInteger(random, keyCount)}`;
   const batch = (command: () => string[]): string[][] => Array.from({ length: COMMANDS_PER_BATCH }, command);
-  const server = await ModeServer.connect(context);
+  const server = await ModeConnection.connect(context);
   for (;;) {
     const startMs = clock.monotonicMs();
     let [hits, misses] = [0, 0];
@@ -42,9 +42,9 @@ export const lruTest: Mode = async (context) => {
 };
 
 async function requestAll(
-  server: ModeServer,
+  server: ModeConnection,
   commands: readonly string[][],
-): ReturnType<ModeServer['requestAll']> {
+): ReturnType<ModeConnection['requestAll']> {
   try {
     return await server.requestAll(commands);
   } catch (error) {

@@ -10,14 +10,14 @@ import {
 } from '../../../client/wire/wire-connection.js';
 import { CliError } from '../errors.js';
 import type { Mode, ModeContext } from './mode.js';
-import { ModeServer } from './mode-server.js';
+import { ModeConnection } from './mode-connection.js';
 
 /** Reading the input pauses when this many bytes are unsent. */
 const MAX_UNSENT_BYTES = 128 * 1024;
 const MARK_LENGTH = 20;
 
 export const pipe: Mode = async (context) => {
-  const server = await ModeServer.connect(context);
+  const server = await ModeConnection.connect(context);
   const status = await new BulkTransfer(context, server.connection).run();
   server.close();
   return status;

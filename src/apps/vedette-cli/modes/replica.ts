@@ -1,13 +1,13 @@
 /** `--replica`: prints the replication stream. */
 import { CliError } from '../errors.js';
-import { showStream } from '../replica-output.js';
+import { showStream } from '../replication-stream-printer.js';
 import type { Mode } from './mode.js';
-import { ModeServer } from './mode-server.js';
-import { announce } from './replica-configuration.js';
+import { ModeConnection } from './mode-connection.js';
+import { announce } from './replconf.js';
 
 export const replica: Mode = async (context) => {
   const { platform, terminal } = context;
-  const server = await ModeServer.connect(context);
+  const server = await ModeConnection.connect(context);
   await announce(context, server, 'capa', 'eof');
   // An empty filter requests the whole dataset.
   await announce(context, server, 'rdb-filter-only', '');

@@ -2,11 +2,11 @@
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { KeyspaceWalk } from './keyspace-walk.js';
 import type { Mode } from './mode.js';
-import { ModeServer } from './mode-server.js';
+import { ModeConnection } from './mode-connection.js';
 
 export const scan: Mode = async (context) => {
   const { terminal, options, output } = context;
-  const server = await ModeServer.connect(context);
+  const server = await ModeConnection.connect(context);
   const walk = new KeyspaceWalk(context, server);
   for (let keys = await walk.next(); keys !== null; keys = await walk.next()) {
     for (const key of keys) terminal.write(`${output === 'terminal' ? quoteBytes(key) : key}\n`);

@@ -11,15 +11,15 @@ import {
   type SnapshotTarget,
 } from '../../../client/wire/snapshot-transfer.js';
 import type { Mode, ModeContext } from './mode.js';
-import { ModeServer } from './mode-server.js';
-import { announce } from './replica-configuration.js';
+import { ModeConnection } from './mode-connection.js';
+import { announce } from './replconf.js';
 
 const STANDARD_OUTPUT = '-';
 
 export const saveSnapshot: Mode = async (context) => {
   const { terminal, options } = context;
   const { snapshotPath: path } = options.modes;
-  const server = await ModeServer.connect(context);
+  const server = await ModeConnection.connect(context);
   await announce(context, server, 'capa', 'eof');
   await announce(context, server, 'rdb-only', '1');
   const functionsOnly = options.modes.chosen.has('functions-rdb');

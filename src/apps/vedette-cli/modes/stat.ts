@@ -4,7 +4,7 @@ import { textFromBytes } from '../../../base/resp/ascii.js';
 import { CliError } from '../errors.js';
 import { humanBytes } from './number-format.js';
 import type { Mode } from './mode.js';
-import { ModeServer } from './mode-server.js';
+import { ModeConnection } from './mode-connection.js';
 
 const DEFAULT_INTERVAL_MS = 1000;
 const HEADER_EVERY_LINES = 20;
@@ -14,7 +14,7 @@ const HEADER =
 
 export const stat: Mode = async (context) => {
   const { terminal, options } = context;
-  const server = await ModeServer.connect(context);
+  const server = await ModeConnection.connect(context);
   let earlierRequests = 0;
   for (let line = 0; ; line++) {
     const reply = await server.requestWithRetry('INFO');

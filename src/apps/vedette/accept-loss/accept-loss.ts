@@ -2,18 +2,18 @@
 import { delay } from '../../../base/platform/delay.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
 import { GroupView } from '../../../member/decisions/group-view.js';
-import type { LocalView } from '../../../member/decisions/local-view.js';
+import type { LocalGroupView } from '../../../member/decisions/local-group-view.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { serverName, shortName, type MemberName } from '../../../member/model/member-list.js';
-import { serverIn, type Report } from '../../../member/model/report.js';
+import { serverIn, type Report } from '../../../member/model/status-report.js';
 import { PEER_ROUND_MS } from '../../../member/timeouts.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import { formatSlots } from '../../../cluster/view/slot-ranges.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import type { MemberClient } from '../serve/member-client.js';
 import { untilReport } from '../serve/admin-commands.js';
 import { describeExtent, planLoss, prefixOf, refusalOf, type LossPlan } from './loss-plan.js';
-import { reopenLostSlots } from './lost-slots.js';
+import { reopenLostSlots } from './reassign-lost-slots.js';
 
 const MAX_ATTEMPTS = 5;
 
@@ -26,7 +26,7 @@ export interface LossOptions {
 /** @throws ServeError */
 export async function acceptLoss(
   access: MemberClient,
-  screen: Pick<Screen, 'line'>,
+  screen: Pick<OutputPrinter, 'line'>,
   member: MemberName,
   { isDryRun, confirm }: LossOptions = {},
 ): Promise<void> {
@@ -91,7 +91,7 @@ async function checkedPlan(access: MemberClient, member: MemberName): Promise<Lo
 }
 
 /** Checks that no master is running, because a server can be a working master while its member hangs. @throws ServeError */
-async function expectNoMaster(access: MemberClient, local: LocalView): Promise<void> {
+async function expectNoMaster(access: MemberClient, local: LocalGroupView): Promise<void> {
   const scope = { list: local.groupView.list, shard: local.localServer.shard };
   const silent = silentIn(local);
   const leads = await Promise.all(silent.map((name) => access.isMaster(name, scope)));
@@ -104,9 +104,9 @@ async function expectNoMaster(access: MemberClient, local: LocalView): Promise<v
 
 async function promote(
   access: MemberClient,
-  screen: Pick<Screen, 'line'>,
+  screen: Pick<OutputPrinter, 'line'>,
   member: MemberName,
-  local: LocalView,
+  local: LocalGroupView,
   lostSlots: string,
 ): Promise<void> {
   const { localServer, shard } = local;
@@ -151,6 +151,6 @@ async function sendWhenIdle(
   }
 }
 
-function silentIn({ groupView, shard }: LocalView): MemberName[] {
+function silentIn({ groupView, shard }: LocalGroupView): MemberName[] {
   return shard.members.filter((name) => groupView.contacts.get(name)?.kind !== 'answered');
 }

@@ -1,9 +1,9 @@
 /** What `vedette group accept-loss` would do at a member, and what that loses. Pure. */
 import { SlotSet } from '../../../cluster/view/slots.js';
-import { acceptLossRefusal } from '../../../member/decisions/accept-loss.js';
-import { abandonedMachines, forcedLayout } from '../../../member/decisions/forced-layout.js';
+import { acceptLossRefusal } from '../../../member/decisions/accept-loss-preconditions.js';
+import { abandonedMachines, forcedLayout } from '../../../member/decisions/forced-shard-layout.js';
 import { GroupView } from '../../../member/decisions/group-view.js';
-import { LocalView } from '../../../member/decisions/local-view.js';
+import { LocalGroupView } from '../../../member/decisions/local-group-view.js';
 import {
   describeLostSlots,
   describeShard,
@@ -13,9 +13,9 @@ import {
   undecidedShards,
 } from '../../../member/decisions/slot-recovery-plan.js';
 import type { ShardView } from '../../../member/decisions/shard-view.js';
-import { shardName, type ShardId } from '../../../member/model/layout.js';
+import { shardName, type ShardId } from '../../../member/model/shard-layout.js';
 import type { MemberName } from '../../../member/model/member-list.js';
-import { describeBlocker } from '../../../member/model/report.js';
+import { describeBlocker } from '../../../member/model/status-report.js';
 import { counted } from '../../../base/text/format.js';
 
 export interface LossPlan {
@@ -24,7 +24,7 @@ export interface LossPlan {
   /** The machines that this layout gives up without a majority. */
   readonly abandoned: readonly MemberName[];
   /** The member's servers that become masters with their data. */
-  readonly promotions: readonly LocalView[];
+  readonly promotions: readonly LocalGroupView[];
   /** The shards without any data, which restart empty. */
   readonly emptied: readonly ShardView[];
   /** The slots that lose all keys. */
@@ -48,10 +48,10 @@ export function planLoss(groupView: GroupView): LossPlan {
 
 function planShards(groupView: GroupView): Omit<LossPlan, 'forcedVersion' | 'abandoned'> {
   const { localMember, list } = groupView;
-  const promotions: LocalView[] = [];
+  const promotions: LocalGroupView[] = [];
   const refusals = new Map<ShardView, string>();
   const lost = new SlotSet();
-  for (const local of localMember.servers.flatMap(({ shard }) => LocalView.of(groupView, shard) ?? [])) {
+  for (const local of localMember.servers.flatMap(({ shard }) => LocalGroupView.of(groupView, shard) ?? [])) {
     const blocker = blockerAt(local);
     const plan = blocker ?? (list.isCluster ? planRecovery(groupView, local.shard, local.localServer) : null);
     if (typeof plan === 'string') {
@@ -78,7 +78,7 @@ function planShards(groupView: GroupView): Omit<LossPlan, 'forcedVersion' | 'aba
   };
 }
 
-export function refusalOf({ localServer }: LocalView, reason: string): string {
+export function refusalOf({ localServer }: LocalGroupView, reason: string): string {
   return `${prefixOf(localServer.shard)}${localServer.name} cannot be promoted: ${reason}`;
 }
 
@@ -110,7 +110,7 @@ export function describeExtent(
   return lines;
 }
 
-function blockerAt(local: LocalView): string | null {
+function blockerAt(local: LocalGroupView): string | null {
   const { groupView, localServer, shard } = local;
   if (localServer.trouble !== undefined) return describeBlocker(localServer.trouble);
   const blocker = acceptLossRefusal(local);

@@ -3,9 +3,9 @@ import type { Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { countFrom, parseDuration } from '../option-values.js';
-import { Screen } from '../screen.js';
+import { OutputPrinter } from '../output-printer.js';
 import type { BackupFlags } from './backup-flags.js';
-import { publicKeysOption } from './key-flags.js';
+import { publicKeysOption } from './encryption-key-flags.js';
 import { addServerOptions } from './server-flags.js';
 
 export function addBackupCommand(
@@ -47,7 +47,7 @@ export function addBackupCommand(
       onStatus(
         await backup(
           platform,
-          new Screen(terminal, platform, flags.json ?? false),
+          new OutputPrinter(terminal, platform, flags.json ?? false),
           { ...flags, encryptTo },
           command,
         ),

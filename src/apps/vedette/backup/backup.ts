@@ -5,20 +5,24 @@ import { openArchive } from '../../../operations/backup/format/catalog.js';
 import { snapshotName } from '../../../operations/backup/format/object-names.js';
 import { isMidRestore } from '../../../operations/backup/format/snapshots.js';
 import { withPublicKeys } from '../../../operations/backup/encryption-keys.js';
-import { formatRestorePoint, keysOf, MID_RESTORE_TEXT } from '../../../operations/backup/listing/overview.js';
+import {
+  formatRestorePoint,
+  keysOf,
+  MID_RESTORE_TEXT,
+} from '../../../operations/backup/listing/restore-point-overview.js';
 import { openLocation, type BackupLocation } from '../../../operations/backup/backup-location.js';
-import { findMasters, type Masters } from '../../../operations/backup/taking/masters.js';
+import { findMasters, type Masters } from '../../../operations/backup/taking/source-masters.js';
 import { takeBackup } from '../../../operations/backup/taking/take-backup.js';
 import { namedLogin } from '../../../client/credentials.js';
 import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
-import { observerNameIn } from '../../../operations/monitoring/reading/survey.js';
+import { observerNameIn } from '../../../operations/monitoring/reading/topology-survey.js';
 import { machineName } from '../../../base/platform/node/machine.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import { onTerminationSignal, statusOfSignal } from '../signals.js';
 import type { BackupFlags } from './backup-flags.js';
-import { eventText, isWarning } from './event-text.js';
+import { eventText, isWarning } from './backup-event-messages.js';
 import { memberLogin } from './member-login.js';
 import { serversFrom } from './server-flags.js';
 
@@ -30,7 +34,7 @@ interface Run {
   readonly machine: Platform;
   readonly masters: Masters;
   readonly location: BackupLocation;
-  readonly screen: Screen;
+  readonly screen: OutputPrinter;
   readonly flags: BackupFlags;
   readonly signal: AbortSignal;
 }
@@ -38,7 +42,7 @@ interface Run {
 /** Resolves to the exit status. */
 export async function backup(
   platform: Platform,
-  screen: Screen,
+  screen: OutputPrinter,
   flags: BackupFlags,
   command: Command,
 ): Promise<number> {
@@ -143,13 +147,13 @@ async function backupOnce({ machine, masters, location, screen, flags, signal }:
 }
 
 async function follow({ machine, masters, location, screen, flags, signal }: Run): Promise<void> {
-  const { Follower, followerSettings, FollowerReporter } =
+  const { ContinuousBackup, followerSettings, ContinuousBackupReporter } =
     await import('../../../operations/backup/following/index.js');
   const { clock, timers } = machine;
   // A wrong address or login fails the command at the start. Later errors are retried.
   await masters.readResponding();
   const { archive } = await openArchive(machine, location, masters.description);
-  const notes = new FollowerReporter((event) => {
+  const notes = new ContinuousBackupReporter((event) => {
     const line = `${screen.timeOfDay(clock.nowMs())}  ${eventText(event)}`;
     if (screen.isJson) screen.json({ time: formatRestorePoint(clock.nowMs()), ...event });
     else screen.line(isWarning(event) ? screen.colors.yellow(line) : line);
@@ -165,9 +169,14 @@ async function follow({ machine, masters, location, screen, flags, signal }: Run
   const progress = timers.every(PROGRESS_INTERVAL_MS, showProgress);
   try {
     const settings = followerSettings(flags.bufferMb, flags.keep, flags.snapshotEvery);
-    const isStored = await new Follower({ ...settings, machine, masters, location, archive, notes }).run(
-      signal,
-    );
+    const isStored = await new ContinuousBackup({
+      ...settings,
+      machine,
+      masters,
+      location,
+      archive,
+      notes,
+    }).run(signal);
     if (!isStored)
       throw new BackupError('PLACE', `The last writes could not be stored in ${location.description}.`);
   } finally {

@@ -1,7 +1,7 @@
 /** `vedette backups`: lists the restore points in a backup location, its gaps and its flushes. */
 import { readRestorable, type Catalog } from '../../../operations/backup/format/catalog.js';
-import { deleteLost } from '../../../operations/backup/following/lost-data-deletion.js';
-import type { Loss } from '../../../operations/backup/format/lineage.js';
+import { deleteLost } from '../../../operations/backup/following/lost-dataset-backup-deletion.js';
+import type { Loss } from '../../../operations/backup/format/dataset-lineage.js';
 import {
   describeLost,
   formatSlots,
@@ -9,7 +9,7 @@ import {
   optionsFor,
 } from '../../../operations/backup/listing/datasets.js';
 import { isMidRestore, recipientsOf } from '../../../operations/backup/format/snapshots.js';
-import type { Gap, Window } from '../../../operations/backup/format/timeline.js';
+import type { Gap, Window } from '../../../operations/backup/format/restore-point-timeline.js';
 import type { Manifest } from '../../../operations/backup/format/types.js';
 import {
   emptyText,
@@ -22,14 +22,14 @@ import {
   type Flush,
   type Overview,
   type Restore,
-} from '../../../operations/backup/listing/overview.js';
+} from '../../../operations/backup/listing/restore-point-overview.js';
 import { Verification } from '../../../operations/backup/listing/verification.js';
 import { withPrivateKeys } from '../../../operations/backup/encryption-keys.js';
 import { openLocation, type BackupLocation } from '../../../operations/backup/backup-location.js';
 import { counted, formatBytes, formatDuration } from '../../../base/text/format.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import type { ListingFlags } from './restore-flags.js';
 
 const GAP_REASONS: Readonly<Record<Gap['kind'], string>> = {
@@ -40,7 +40,7 @@ const GAP_REASONS: Readonly<Record<Gap['kind'], string>> = {
 /** @returns the exit status: 1 if there is a problem, or no restore point @throws BackupError */
 export async function backups(
   platform: Platform,
-  screen: Screen,
+  screen: OutputPrinter,
   locationText: string,
   flags: ListingFlags,
 ): Promise<number> {
@@ -86,7 +86,7 @@ export async function backups(
 }
 
 async function deleteHistory(
-  screen: Screen,
+  screen: OutputPrinter,
   location: BackupLocation,
   lastMs: number,
   nowMs: number,
@@ -102,7 +102,13 @@ async function deleteHistory(
   return 0;
 }
 
-function print(screen: Screen, name: string, { source }: Catalog, overview: Overview, nowMs: number): void {
+function print(
+  screen: OutputPrinter,
+  name: string,
+  { source }: Catalog,
+  overview: Overview,
+  nowMs: number,
+): void {
   const { windows, gaps, marks, snapshots, manifests, streamBytes } = overview;
   const empty = suddenlyEmpty(manifests);
   const backupText = (manifest: Manifest): string => {

@@ -2,8 +2,8 @@
 import { Option, type Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
-import { Screen } from '../screen.js';
-import { identityOption } from './key-flags.js';
+import { OutputPrinter } from '../output-printer.js';
+import { identityOption } from './encryption-key-flags.js';
 import { parsePointInTime } from './point-in-time.js';
 import type { ListingFlags, RestoreFlags } from './restore-flags.js';
 import { addServerOptions } from './server-flags.js';
@@ -31,7 +31,7 @@ export function addRestoreCommands(
     .option('--json', 'print one JSON object')
     .action(async (location: string, flags: ListingFlags) => {
       const { backups } = await import('./list-backups.js');
-      const screen = new Screen(terminal, platform, flags.json ?? false);
+      const screen = new OutputPrinter(terminal, platform, flags.json ?? false);
       onStatus(await backups(platform, screen, location, flags));
     });
 
@@ -84,7 +84,9 @@ export function addRestoreCommands(
   addServerOptions(restoreCommand, platform).action(
     async (_member: unknown, flags: RestoreFlags, command: Command) => {
       const { restore } = await import('./restore.js');
-      onStatus(await restore(platform, new Screen(terminal, platform, flags.json ?? false), flags, command));
+      onStatus(
+        await restore(platform, new OutputPrinter(terminal, platform, flags.json ?? false), flags, command),
+      );
     },
   );
 }

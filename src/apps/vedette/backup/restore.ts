@@ -2,9 +2,9 @@
 import type { Command } from 'commander';
 import { BackupError } from '../../../operations/backup/errors.js';
 import { ARCHIVE_NAME } from '../../../operations/backup/format/object-names.js';
-import { MARKER_KEY } from '../../../operations/backup/format/restore-marker.js';
+import { MARKER_KEY } from '../../../operations/backup/format/incomplete-restore-marker.js';
 import { withPrivateKeys } from '../../../operations/backup/encryption-keys.js';
-import { formatRestorePoint } from '../../../operations/backup/listing/overview.js';
+import { formatRestorePoint } from '../../../operations/backup/listing/restore-point-overview.js';
 import { openLocation } from '../../../operations/backup/backup-location.js';
 import { abandonRestore } from '../../../operations/backup/restoring/abandoned-restore.js';
 import { archiveSource } from '../../../operations/backup/restoring/archive-source.js';
@@ -24,8 +24,8 @@ import { counted, formatBytes, formatDuration, listed } from '../../../base/text
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
-import type { Screen } from '../screen.js';
-import { accessFields, printAccess } from './access-text.js';
+import type { OutputPrinter } from '../output-printer.js';
+import { accessFields, printAccess } from './restored-users-output.js';
 import type { RestoreFlags } from './restore-flags.js';
 import { serversFrom } from './server-flags.js';
 
@@ -34,7 +34,7 @@ const PROGRESS_INTERVAL_MS = 200;
 /** @returns the exit status */
 export async function restore(
   platform: Platform,
-  screen: Screen,
+  screen: OutputPrinter,
   flags: RestoreFlags,
   command: Command,
 ): Promise<number> {
@@ -110,7 +110,7 @@ export async function restore(
 
 async function abandon(
   platform: Platform,
-  screen: Screen,
+  screen: OutputPrinter,
   flags: RestoreFlags,
   command: Command,
 ): Promise<number> {
@@ -163,7 +163,7 @@ async function sourceAt(
   );
 }
 
-function observerFor({ clock }: Platform, screen: Screen): RestoreObserver {
+function observerFor({ clock }: Platform, screen: OutputPrinter): RestoreObserver {
   let shownAtMs = clock.monotonicMs();
   return {
     onProgress(done: Contents, total: Contents | null) {
@@ -179,7 +179,7 @@ function observerFor({ clock }: Platform, screen: Screen): RestoreObserver {
   };
 }
 
-function print(screen: Screen, result: RestoreResult, isDryRun: boolean, durationMs: number): void {
+function print(screen: OutputPrinter, result: RestoreResult, isDryRun: boolean, durationMs: number): void {
   const { contents, targets, replacedKeys, keptKeys, timeMs } = result;
   const { expiredKeys, sizeBytes } = contents;
   const keys = contents.keys - (keptKeys ?? 0);

@@ -1,8 +1,8 @@
 /** The options by which `vedette backup` and `vedette restore` name a server, a group or a cluster. */
 import { Option, type Command } from 'commander';
-import type { Source } from '../../../operations/backup/taking/masters.js';
+import type { Source } from '../../../operations/backup/taking/source-masters.js';
 import type { HostAndPort } from '../../../client/address.js';
-import type { Target } from '../../../operations/monitoring/reading/survey.js';
+import type { Target } from '../../../operations/monitoring/reading/topology-survey.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { oneAddressWithPort, SERVER_PORT } from '../option-values.js';

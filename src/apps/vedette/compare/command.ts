@@ -11,10 +11,10 @@ import {
 } from '../../topologies/imported/imported-configuration.js';
 import { addConfigOption, addSentinelConfigOptions } from '../configuration-flags.js';
 import { countFrom, ENGINE_NAMES, millisecondsFrom, type EngineName } from '../option-values.js';
-import { Screen } from '../screen.js';
+import { OutputPrinter } from '../output-printer.js';
 import { MIN_DOWN_AFTER_MS } from '../serve/serve-command.js';
 import { formatTable } from '../text-layout.js';
-import { commandLineOf } from './command-line.js';
+import { commandLineOf } from './command-line-format.js';
 import { findEngines, type EngineFlags } from './engines.js';
 import type { Outputs } from './outputs.js';
 import {
@@ -66,7 +66,7 @@ export function addCompareCommand(
   ).action(async (flags: CompareFlags) => {
     // The module is loaded on demand, because the other commands do not need its libraries.
     const { compare, redraw } = await import('./compare.js');
-    const screen = new Screen(terminal, platform, false);
+    const screen = new OutputPrinter(terminal, platform, false);
     const request = {
       outputs: flags,
       limits: Object.fromEntries(

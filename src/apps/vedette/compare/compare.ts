@@ -5,12 +5,12 @@ import type { Terminal } from '../../../base/platform/terminal.js';
 import { counted } from '../../../base/text/format.js';
 import { LabError } from '../../topologies/errors.js';
 import { printNotes } from '../configuration-flags.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import { statusOfSignal } from '../signals.js';
 import { wrapText } from '../text-layout.js';
-import { withoutSecrets } from './command-line.js';
-import { expectedTrialMs, formatEstimate } from './duration.js';
-import { identityOf, nameOfColumn, triedOf } from './column-statistics.js';
+import { withoutSecrets } from './command-line-format.js';
+import { expectedTrialMs, formatEstimate } from './run-time-estimate.js';
+import { identityOf, nameOfColumn, triedOf } from './topology-statistics.js';
 import { requireWritable, writeOutputs, type Outputs } from './outputs.js';
 import { Progress } from './progress.js';
 import { reportOf } from './report/report.js';
@@ -34,7 +34,7 @@ export interface Request {
 export async function compare(
   platform: Platform,
   terminal: Terminal,
-  screen: Screen,
+  screen: OutputPrinter,
   settings: CompareSettings,
   { outputs, ...described }: Request,
 ): Promise<number> {
@@ -81,7 +81,7 @@ export async function compare(
 /** Reports results again that an earlier run wrote with --json. New limits replace those of that run. @throws LabError BAD_RESULTS */
 export function redraw(
   platform: Platform,
-  screen: Screen,
+  screen: OutputPrinter,
   fromFile: string,
   { outputs, limits }: Request,
 ): number {
@@ -93,7 +93,12 @@ export function redraw(
   return conclude(platform, screen, { ...results, settings }, outputs);
 }
 
-function conclude(platform: Platform, screen: Screen, results: CompareResults, outputs: Outputs): number {
+function conclude(
+  platform: Platform,
+  screen: OutputPrinter,
+  results: CompareResults,
+  outputs: Outputs,
+): number {
   const report = reportOf(results);
   const hasTrials = triedOf(results).length > 0;
   if (hasTrials) for (const line of renderTerminal(report, screen.colors)) screen.line(line);

@@ -1,7 +1,7 @@
 /** The engines of a comparison: finds the Redis and Valkey executables that the options name, and labels them. */
 import type { Platform } from '../../../base/platform/platform.js';
 import { programOf, type Engine } from '../../topologies/programs.js';
-import { findStockEngine, productOf, type Product } from '../../topologies/stock-programs.js';
+import { findStockEngine, productOf, type Product } from '../../topologies/stock-executables.js';
 import type { EngineName } from '../option-values.js';
 import type { NamedEngine } from './settings.js';
 

@@ -1,7 +1,7 @@
 /** The files that a comparison writes. */
 import type { Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import { renderHtml } from './report/html.js';
 import { renderJunit } from './report/junit.js';
 import { renderMarkdown } from './report/markdown.js';
@@ -54,7 +54,12 @@ export function requireWritable({ disk }: Platform, outputs: Outputs, inputs: re
   }
 }
 
-export function writeOutputs(platform: Platform, screen: Screen, outputs: Outputs, report: Report): void {
+export function writeOutputs(
+  platform: Platform,
+  screen: OutputPrinter,
+  outputs: Outputs,
+  report: Report,
+): void {
   for (const [name, path] of pathsOf(outputs)) {
     const [label, render] = OUTPUTS[name];
     platform.disk.writeFileSync(path, Buffer.from(render(platform, report)));

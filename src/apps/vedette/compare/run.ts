@@ -5,9 +5,9 @@ import { VEDETTE_VERSION } from '../../../base/config/version.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
 import { VolatileDisk } from '../../topologies/volatile-disk.js';
-import { budgetOf } from './budget.js';
-import { identityOf } from './column-statistics.js';
-import { programLoads } from './program/program-load.js';
+import { budgetOf } from './expected-outage.js';
+import { identityOf } from './topology-statistics.js';
+import { programLoads } from './program/program-workload.js';
 import { SCHEMA, type ColumnResults, type CompareResults, type TrialResult } from './results.js';
 import {
   columnsOf,
@@ -21,8 +21,8 @@ import { changesOf, hasUnsyncedWrites } from './trial/configuration.js';
 import { Interruption } from './trial/interruption.js';
 import type { OpenLoad } from './trial/load.js';
 import { runTrial } from './trial/trial.js';
-import { analyse } from './verdict/analysis.js';
-import { BuiltInLoad } from './workload/built-in-load.js';
+import { analyse } from './verdict/trial-analysis.js';
+import { BuiltInWorkload } from './workload/built-in-workload.js';
 
 /** One fault in one topology. */
 export interface PlannedCell {
@@ -76,7 +76,7 @@ export async function runComparison(
   plan: readonly PlannedCell[],
   events: CompareEvents = {},
   openLoad: OpenLoad = settings.program === undefined
-    ? (context) => new BuiltInLoad(context)
+    ? (context) => new BuiltInWorkload(context)
     : programLoads(settings.program),
 ): Promise<ComparisonRun> {
   const { processes } = platform;

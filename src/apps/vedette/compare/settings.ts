@@ -1,7 +1,7 @@
 /** The settings of a comparison: fault, load and topologies. */
 import type { ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
-import type { Product } from '../../topologies/stock-programs.js';
+import type { Product } from '../../topologies/stock-executables.js';
 
 export const MODES = ['sentinel', 'cluster'] as const;
 export type Mode = (typeof MODES)[number];

@@ -1,7 +1,7 @@
 /** The requests to the control of a running topology: the shape of each, and its effect. docs/reference/control.md describes them. */
 import * as v from 'valibot';
 import { formatAddress } from '../../../client/address.js';
-import { keyOfMaster, membersOf, partiesOf } from '../../topologies/control/targets.js';
+import { keyOfMaster, membersOf, partiesOf } from '../../topologies/control/member-selectors.js';
 import type { TopologyControl } from '../../topologies/control/topology-control.js';
 import { LabError } from '../../topologies/errors.js';
 import type { Member, MemberState } from '../../topologies/member.js';

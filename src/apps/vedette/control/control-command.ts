@@ -7,9 +7,9 @@ import { bytesFromText } from '../../../base/resp/ascii.js';
 import type { TimelineEntry } from '../../topologies/control/timeline.js';
 import { LabError } from '../../topologies/errors.js';
 import { millisecondsFrom } from '../option-values.js';
-import { Screen } from '../screen.js';
+import { OutputPrinter } from '../output-printer.js';
 import type { ShownMember } from './actions.js';
-import { TOKEN_VARIABLE, URL_VARIABLE } from './variables.js';
+import { TOKEN_VARIABLE, URL_VARIABLE } from './environment-variables.js';
 
 interface ControlFlags {
   readonly url?: string;
@@ -50,7 +50,7 @@ export function addControlCommands(program: Command, platform: Platform, termina
       .action(async function (this: Command) {
         const flags = this.opts<ControlFlags>();
         const result = await send(platform, flags.url, this.name(), bodyOf?.(this.args, flags));
-        print(new Screen(terminal, platform, flags.json ?? false), result);
+        print(new OutputPrinter(terminal, platform, flags.json ?? false), result);
       });
   const waiting = (command: Command): Command =>
     command.option('--timeout <time>', 'fail after this time (default: 30s or more)', millisecondsFrom(0));
@@ -136,7 +136,7 @@ function parseResult(body: string): Result | null {
   }
 }
 
-function print(screen: Screen, result: Result): void {
+function print(screen: OutputPrinter, result: Result): void {
   if (screen.isJson) return screen.json(result);
   const {
     master,

@@ -2,14 +2,14 @@
 import { formatAddress } from '../../../client/address.js';
 import { openSite, respond } from '../../../operations/monitoring/web/http-server.js';
 import type { HttpRequest, HttpResponse } from '../../../base/platform/http.js';
-import { isWildcard } from '../../../base/platform/numeric-address.js';
+import { isWildcard } from '../../../base/platform/ip-address.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { LabError, type LabErrorCode } from '../../topologies/errors.js';
-import { hasListener } from '../../topologies/ports/ports.js';
+import { hasListener } from '../../topologies/ports/port-availability.js';
 import { ACTIONS, type Controlled } from './actions.js';
-import { TOKEN_VARIABLE, URL_VARIABLE } from './variables.js';
+import { TOKEN_VARIABLE, URL_VARIABLE } from './environment-variables.js';
 
 export interface ControlHttpServer {
   /** The base URL, without a trailing slash. */

@@ -55,7 +55,7 @@ export function addMigrateCommands(
       .option('--json', 'print JSON, one object per line; the last one is the result')
       .action(async () => {
         useDefaultCa(command, platform);
-        const { runStep } = await import('./steps.js');
+        const { runStep } = await import('./run-migration-step.js');
         onStatus(await runStep(platform, terminal, step, command.opts<MigrateFlags>()));
       });
   };

@@ -1,13 +1,16 @@
 /** The progress and the results of `vedette migrate`, as text or JSON. */
 import type { Platform } from '../../../base/platform/platform.js';
-import type { CheckReport, SideDescription } from '../../../operations/migration/check.js';
-import type { Finding } from '../../../operations/migration/checking/rules.js';
+import type { CheckReport, SideDescription } from '../../../operations/migration/preflight-check.js';
+import type { Finding } from '../../../operations/migration/checking/preflight-rules.js';
 import type { MigrationEvent } from '../../../operations/migration/context.js';
 import type { CutoverResult } from '../../../operations/migration/cutover.js';
 import type { Verification } from '../../../operations/migration/verify.js';
-import { describeDifference, describeKey } from '../../../operations/migration/verifying/differences.js';
+import {
+  describeDifference,
+  describeKey,
+} from '../../../operations/migration/verifying/difference-messages.js';
 import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import { wrap } from '../text-layout.js';
 
 const JSON_INTERVAL_MS = 400;
@@ -16,7 +19,7 @@ const TEXT_INTERVAL_MS = 10_000;
 const MAX_SHOWN_KEYS = 20;
 const TOPOLOGIES = { server: 'server', sentinel: 'group', cluster: 'cluster' } as const;
 
-export function eventPrinter({ clock }: Platform, screen: Screen): (event: MigrationEvent) => void {
+export function eventPrinter({ clock }: Platform, screen: OutputPrinter): (event: MigrationEvent) => void {
   let [lastKind, printedAtMs] = ['', clock.monotonicMs()];
   return (event) => {
     const kind = event.event;

@@ -16,13 +16,13 @@ import {
   sentinelsAmong,
   type Detection,
   type Topology,
-} from '../../../operations/migration/source/topology.js';
+} from '../../../operations/migration/source/topology-detection.js';
 import { LoginSource, readSecrets, type LoginFlags } from '../../vedette-cli/logins.js';
 import { changeLog } from '../credential-reload-log.js';
 import { commonLogin, parseAddressArguments, type AddressArgument } from '../address-argument.js';
 import { SERVER_PORT } from '../option-values.js';
 import { MemberClient } from '../serve/member-client.js';
-import { targetOfMembers } from '../../../operations/monitoring/reading/member-target.js';
+import { targetOfMembers } from '../../../operations/monitoring/reading/member-probe-target.js';
 import { platformFor, type TlsFlags } from '../tls-flags.js';
 import type { MigrateFlags } from './migrate-flags.js';
 

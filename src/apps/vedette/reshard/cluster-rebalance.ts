@@ -7,7 +7,7 @@ import {
   type ReshardContext,
   type ReshardRequest,
 } from './context.js';
-import { expectRolledOut, goalsOfCluster, removesShards } from './shard-goals.js';
+import { expectRolledOut, goalsOfCluster, removesShards } from './desired-shard-states.js';
 import { retry } from './retry.js';
 import { isNearlyEven, planMoves, shortagesAfter, type Move, type ShardLoad } from './slot-plan.js';
 import { SlotReconciler } from './slot-reconciler.js';

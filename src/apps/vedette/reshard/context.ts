@@ -1,6 +1,6 @@
 /** What the steps of `vedette group reshard` and `rebalance` share. */
 import type { MemberName } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
+import type { Report } from '../../../member/model/status-report.js';
 import { counted, formatBytes } from '../../../base/text/format.js';
 import { bytesOf, type Move } from './slot-plan.js';
 import type { ReconcilerContext } from './slot-reconciler.js';

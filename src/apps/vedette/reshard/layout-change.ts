@@ -2,10 +2,10 @@
  * Changes the layout of a group with `--shards`. The members start, move and remove servers, and this command moves the slots.
  * Each step is idempotent, so a second run continues an interrupted one.
  */
-import { blockedMoveOf, overcommitReason } from '../../../member/decisions/capacity.js';
+import { blockedMoveOf, overcommitReason } from '../../../member/decisions/memory-capacity.js';
 import { GroupView } from '../../../member/decisions/group-view.js';
-import { zonesIn } from '../../../member/decisions/layout.js';
-import { finishedLayout, requestedLayout } from '../../../member/decisions/layout-requests.js';
+import { zonesIn } from '../../../member/decisions/cluster-shard-layout.js';
+import { finishedLayout, requestedLayout } from '../../../member/decisions/shard-layout-requests.js';
 import { ServeError } from '../../../member/model/errors.js';
 import {
   hostsOf,
@@ -15,9 +15,9 @@ import {
   shardName,
   type NamedShard,
   type ShardedLayout,
-} from '../../../member/model/layout.js';
+} from '../../../member/model/shard-layout.js';
 import { checkedList, shortName, type MemberName } from '../../../member/model/member-list.js';
-import { newestLayoutIn, type Report } from '../../../member/model/report.js';
+import { newestLayoutIn, type Report } from '../../../member/model/status-report.js';
 import { REPORT_EXPIRY_MS } from '../../../member/timeouts.js';
 import { counted, enumerated } from '../../../base/text/format.js';
 import {
@@ -28,7 +28,7 @@ import {
   type ReshardRequest,
 } from './context.js';
 import { plannedMemoryLimits } from './planned-memory-limits.js';
-import { goalsOfShards } from './shard-goals.js';
+import { goalsOfShards } from './desired-shard-states.js';
 import { FULL_SYNC_TIMEOUT_MS, RetryableError, retry } from './retry.js';
 import type { ShardGoal, ShardState } from './shard-masters.js';
 import { neededBytesAfter, planMoves, shortagesAfter, type Move, type ShardLoad } from './slot-plan.js';

@@ -1,7 +1,7 @@
 /** The memory limits that the shards would have on the machines of a future layout. */
-import { limitOn } from '../../../member/decisions/capacity.js';
+import { limitOn } from '../../../member/decisions/memory-capacity.js';
 import type { GroupView } from '../../../member/decisions/group-view.js';
-import { shardName, type ShardedLayout } from '../../../member/model/layout.js';
+import { shardName, type ShardedLayout } from '../../../member/model/shard-layout.js';
 import { shortName } from '../../../member/model/member-list.js';
 import type { PlannedMemoryLimit } from './slot-plan.js';
 

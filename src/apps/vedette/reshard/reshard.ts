@@ -11,14 +11,14 @@ import {
   parseMemberNames,
   type MemberName,
 } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
+import type { Report } from '../../../member/model/status-report.js';
 import { ClusterCommandLine } from '../../vedette-cli/cluster/command-line.js';
 import { runClusterManager } from '../../vedette-cli/cluster/program.js';
 import type { MemberClient } from '../serve/member-client.js';
 import { namesKnownTo } from '../../../member/model/known-members.js';
 import { rebalanceCluster } from './cluster-rebalance.js';
 import type { ReshardContext, RolloutPhase } from './context.js';
-import { expectRolledOut } from './shard-goals.js';
+import { expectRolledOut } from './desired-shard-states.js';
 import { LayoutChange } from './layout-change.js';
 import { FULL_SYNC_TIMEOUT_MS, RetryableError, retry } from './retry.js';
 import { ShardMasters, type ShardGoal } from './shard-masters.js';

@@ -11,7 +11,7 @@ import { infoFields, type InfoFields } from '../../../client/info.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
-import { parseSlotExports, type SlotExportEntry } from '../../vedette-cli/cluster/slot-exports.js';
+import { parseSlotExports, type SlotExportEntry } from '../../vedette-cli/cluster/slot-migrations-reply.js';
 import { RetryableError } from './retry.js';
 import type { ShardLoad } from './slot-plan.js';
 

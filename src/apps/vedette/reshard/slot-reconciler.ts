@@ -7,7 +7,11 @@ import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { counted, formatBytes } from '../../../base/text/format.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
-import { isRunning, lacksMemory, type SlotExportEntry } from '../../vedette-cli/cluster/slot-exports.js';
+import {
+  isRunning,
+  lacksMemory,
+  type SlotExportEntry,
+} from '../../vedette-cli/cluster/slot-migrations-reply.js';
 import { RetryableError, retry, type RetryContext } from './retry.js';
 import type { ShardGoal, ShardMasters, ShardState } from './shard-masters.js';
 import {

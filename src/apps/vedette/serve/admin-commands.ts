@@ -1,10 +1,10 @@
 /** Sends an admin command to a member, and waits until the group serves. */
 import { delay } from '../../../base/platform/delay.js';
-import { isWithheld } from '../../../member/model/dataset.js';
+import { isWithheld } from '../../../member/model/dataset-identity.js';
 import { ServeError } from '../../../member/model/errors.js';
 import type { MemberName } from '../../../member/model/member-list.js';
-import { noteTextsOf, type Report } from '../../../member/model/report.js';
-import type { Screen } from '../screen.js';
+import { noteTextsOf, type Report } from '../../../member/model/status-report.js';
+import type { OutputPrinter } from '../output-printer.js';
 import type { MemberClient } from './member-client.js';
 
 const CHECK_MS = 200;
@@ -12,7 +12,11 @@ const CHECK_MS = 200;
 const LIMIT_MS = 600_000;
 
 /** @throws ServeError */
-export async function separate(access: MemberClient, screen: Screen, member: MemberName): Promise<void> {
+export async function separate(
+  access: MemberClient,
+  screen: OutputPrinter,
+  member: MemberName,
+): Promise<void> {
   await access.fetchReport(member, 'separate');
   const { list } = await untilReport(access, member, ({ phase }) => phase === 'running');
   screen.line(
@@ -21,7 +25,11 @@ export async function separate(access: MemberClient, screen: Screen, member: Mem
 }
 
 /** @throws ServeError */
-export async function startEmpty(access: MemberClient, screen: Screen, member: MemberName): Promise<void> {
+export async function startEmpty(
+  access: MemberClient,
+  screen: OutputPrinter,
+  member: MemberName,
+): Promise<void> {
   await access.fetchReport(member, 'start-empty');
   const { group, identity } = await untilReport(access, member, ({ isReady }) => isReady);
   screen.line(

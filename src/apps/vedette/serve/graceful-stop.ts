@@ -7,9 +7,9 @@ import {
   type StopDecision,
 } from '../../../member/decisions/shutdown-order.js';
 import type { Member } from '../../../member/member.js';
-import { ConditionTimer } from '../../../member/model/condition-timer.js';
-import { waiting } from '../../../member/model/conditions.js';
-import { ConditionLog } from '../../../member/condition-log.js';
+import { StatusConditionTimer } from '../../../member/model/status-condition-timer.js';
+import { waiting } from '../../../member/model/status-conditions.js';
+import { StatusConditionLog } from '../../../member/status-condition-log.js';
 import { STOP_LIMIT_MS } from '../../../member/timeouts.js';
 
 /**
@@ -37,8 +37,8 @@ export function gracefulStop(
   stopWaitMs: number | undefined,
   stop: () => void,
 ): () => void {
-  const conditions = new ConditionTimer<'asked'>(clock);
-  const stopConditions = new ConditionLog(clock, log);
+  const conditions = new StatusConditionTimer<'asked'>(clock);
+  const stopConditions = new StatusConditionLog(clock, log);
   const rule = stopWaitMs === undefined ? afterStartingMembers(member) : inTurn(clock, member);
   let hasStopped = false;
   const stopOnce = (): void => {
@@ -78,7 +78,7 @@ function afterStartingMembers(member: Member): StopRule {
 }
 
 function inTurn(clock: Clock, member: Member): StopRule {
-  const conditions = new ConditionTimer<'decided'>(clock);
+  const conditions = new StatusConditionTimer<'decided'>(clock);
   let formerDelayMs: number | null = null;
   let areReportsNew: (() => boolean) | null = null;
   return () => {

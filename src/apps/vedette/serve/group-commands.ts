@@ -8,7 +8,7 @@ import { addLoginOptions } from '../login-flags.js';
 import { addAddressOptions, membersOf } from '../address-flags.js';
 import { isConfirmed } from '../confirmation.js';
 import { parseAddressArguments } from '../address-argument.js';
-import { Screen } from '../screen.js';
+import { OutputPrinter } from '../output-printer.js';
 import { addTlsOptions, type TlsFlags } from '../tls-flags.js';
 import type { MemberClient } from './member-client.js';
 import { countFrom } from '../option-values.js';
@@ -37,7 +37,7 @@ export function addGroupCommands(
   onStatus: (status: number) => void,
 ): void {
   const group = program.command('group').description('administer a `vedette serve` group');
-  const screen = new Screen(terminal, platform, false);
+  const screen = new OutputPrinter(terminal, platform, false);
   const add = (
     name: string,
     description: string,
@@ -54,7 +54,7 @@ export function addGroupCommands(
     });
 
   add('changes', 'list or revert runtime changes to users and settings', async (connect, flags) => {
-    const { changes } = await import('./access-commands.js');
+    const { changes } = await import('./changes-and-secret-commands.js');
     const { access, member } = await connect();
     await changes(access, screen, member, flags);
   })
@@ -68,7 +68,7 @@ export function addGroupCommands(
     'rotate-secret',
     'rotate the secret that members use to authenticate to each other',
     async (connect) => {
-      const { rotateSecret } = await import('./access-commands.js');
+      const { rotateSecret } = await import('./changes-and-secret-commands.js');
       const { access, member } = await connect();
       await rotateSecret(access, screen, member);
     },
@@ -101,7 +101,7 @@ export function addGroupCommands(
       onStatus(
         await verify(
           access,
-          new Screen(terminal, platform, flags.json ?? false),
+          new OutputPrinter(terminal, platform, flags.json ?? false),
           member,
           adminCommandArgs(platform, flags),
         ),

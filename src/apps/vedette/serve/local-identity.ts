@@ -10,15 +10,15 @@ import {
   isLoopbackHost,
   isNumericAddress,
   isWildcard,
-} from '../../../base/platform/numeric-address.js';
+} from '../../../base/platform/ip-address.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { hostOf } from '../../../member/addresses/known-addresses.js';
-import { hostsForName } from '../../../member/addresses/listening.js';
+import { hostsForName } from '../../../member/addresses/bind-addresses.js';
 import { savedName } from '../../../member/directory/member-directory.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { parseMemberName, type MemberList, type MemberName } from '../../../member/model/member-list.js';
-import { waiting } from '../../../member/model/conditions.js';
-import { ConditionLog } from '../../../member/condition-log.js';
+import { waiting } from '../../../member/model/status-conditions.js';
+import { StatusConditionLog } from '../../../member/status-condition-log.js';
 import { listeningError } from './port-checks.js';
 import type { ServeFlags } from './serve-flags.js';
 
@@ -39,7 +39,7 @@ export async function findLocalIdentity(
   list: MemberList,
   log: Logger,
 ): Promise<LocalIdentity> {
-  const notes = new ConditionLog(platform.clock, log);
+  const notes = new StatusConditionLog(platform.clock, log);
   const known = Addresses.read(platform.disk, join(flags.dir, MEMBER_DIRECTORY));
   await refreshLocalName(platform, flags, known);
   platform.network.useAddressBook?.({

@@ -3,9 +3,9 @@ import { createLogger, type Logger } from '../../../base/log/logger.js';
 import type { Network, Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { shardName, type ShardId } from '../../../member/model/layout.js';
+import { shardName, type ShardId } from '../../../member/model/shard-layout.js';
 import type { Machine, ComponentKind, RunningProcess } from '../../../member/model/settings.js';
-import { ProcessGuard } from '../../topologies/process-guard.js';
+import { OrphanProcessReaper } from '../../topologies/orphan-process-reaper.js';
 import { executablePath } from '../../topologies/programs.js';
 import { platformFor } from '../tls-flags.js';
 import { ComponentLogFilter, type PartName } from './component-log-filter.js';
@@ -25,7 +25,7 @@ const HIDDEN_VARIABLES = {
 
 export class LocalMachine implements Machine {
   readonly network: Network;
-  private readonly guard: ProcessGuard;
+  private readonly guard: OrphanProcessReaper;
   private readonly lines: ComponentLogFilter;
 
   /** @throws ServeError, TlsFileError */
@@ -42,7 +42,7 @@ export class LocalMachine implements Machine {
       throw new ServeError('BAD_SETTING', 'TLS needs --cert, --cert-key and --cacert');
     const tls = { ...flags, tls: true } as const;
     this.network = usesTls ? platformFor(platform, tls, this.logOf('member')).network : platform.network;
-    this.guard = new ProcessGuard(platform.processes);
+    this.guard = new OrphanProcessReaper(platform.processes);
   }
 
   logOf(component: Exclude<PartName, ComponentKind>, shard?: string): Logger {

@@ -8,23 +8,23 @@ import { BackupError } from '../../../operations/backup/errors.js';
 import type {
   FollowerEvent,
   FollowerProgress,
-} from '../../../operations/backup/following/follower-reporter.js';
+} from '../../../operations/backup/following/continuous-backup-reporter.js';
 import { publicKeysIn } from '../../../operations/backup/encryption-keys.js';
 import { openLocation, type BackupLocation } from '../../../operations/backup/backup-location.js';
 import type { Logger } from '../../../base/log/logger.js';
-import type { BackupReport } from '../../../member/model/report.js';
+import type { BackupReport } from '../../../member/model/status-report.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import { bytesFromText, textFromBytes } from '../../../base/resp/ascii.js';
 import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import { backupAssignment } from '../../../member/decisions/backup-assignment.js';
 import type { Member } from '../../../member/member.js';
-import { ConditionTimer } from '../../../member/model/condition-timer.js';
+import { StatusConditionTimer } from '../../../member/model/status-condition-timer.js';
 import { ServeError } from '../../../member/model/errors.js';
 import type { RunningProcess } from '../../../member/model/settings.js';
-import { eventText, isWarning } from '../backup/event-text.js';
+import { eventText, isWarning } from '../backup/backup-event-messages.js';
 import { MEMBER_LOGIN_VARIABLE } from '../backup/member-login.js';
-import { EarlierBackups } from './earlier-backups.js';
+import { ExistingBackupCheck } from './existing-backup-check.js';
 import type { LocalMachine } from './local-machine.js';
 import type { ServeFlags } from './serve-flags.js';
 
@@ -36,8 +36,8 @@ const BUFFER_MB = 32;
 
 export class MemberBackup {
   private readonly log: Logger;
-  private readonly conditions: ConditionTimer<'start' | 'relieve'>;
-  private readonly earlierBackups: EarlierBackups;
+  private readonly conditions: StatusConditionTimer<'start' | 'relieve'>;
+  private readonly earlierBackups: ExistingBackupCheck;
   private report: BackupReport;
   private process: RunningProcess | null = null;
   private unsubscribe: (() => void) | null = null;
@@ -54,8 +54,8 @@ export class MemberBackup {
     location: BackupLocation,
   ) {
     this.log = machine.logOf('backup');
-    this.conditions = new ConditionTimer(member.schedule);
-    this.earlierBackups = new EarlierBackups(machine.platform.timers, location, member);
+    this.conditions = new StatusConditionTimer(member.schedule);
+    this.earlierBackups = new ExistingBackupCheck(machine.platform.timers, location, member);
     this.report = member.backup = {
       place: location.description,
       runsSinceMs: null,

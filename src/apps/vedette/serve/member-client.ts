@@ -4,7 +4,7 @@ import { ClientConnection } from '../../../client/connection.js';
 import { credentialsFromText, type Credentials } from '../../../client/credentials.js';
 import { reasonOf } from '../../../client/errors.js';
 import { ReplyError } from '../../../client/reply.js';
-import type { MembersLoad } from '../../../operations/monitoring/load/sample.js';
+import type { MembersLoad } from '../../../operations/monitoring/load/counter-sample.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
@@ -16,13 +16,13 @@ import {
   type MemberName,
   type ServerScope,
 } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
-import { passwordLogin } from '../../../member/model/users.js';
+import type { Report } from '../../../member/model/status-report.js';
+import { passwordLogin } from '../../../member/model/internal-users.js';
 import { checkLeadership } from '../../../member/components/leadership-check.js';
 import { queryMember, type AdminCommand, type PeerResponse } from '../../../member/peers/protocol.js';
 import { changeLog } from '../credential-reload-log.js';
 import { platformFor, type TlsFlags } from '../tls-flags.js';
-import { fetchMembersLoad } from './members-load.js';
+import { fetchMembersLoad } from './member-load-query.js';
 import { namesKnownTo } from '../../../member/model/known-members.js';
 
 const TIMEOUT_MS = 2000;

@@ -1,12 +1,12 @@
 /** Finds the members of a group from the names that the operator has given, although the members with these names may hang. */
-import { addressIn, splitAddress, type Fields } from '../../../client/reply-text.js';
-import { Survey } from '../../../operations/monitoring/reading/survey.js';
-import { parseDurableReport } from '../../../sentinel/instances/durable-report.js';
+import { addressIn, splitAddress, type Fields } from '../../../client/printable-text.js';
+import { TopologySurvey } from '../../../operations/monitoring/reading/topology-survey.js';
+import { parseDurableReport } from '../../../sentinel/instances/durable-mode-info.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { isMemberName, nameAt, type MemberName } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
+import type { Report } from '../../../member/model/status-report.js';
 import type { MemberClient } from './member-client.js';
-import { targetOfMembers } from '../../../operations/monitoring/reading/member-target.js';
+import { targetOfMembers } from '../../../operations/monitoring/reading/member-probe-target.js';
 
 /**
  * Returns the report of the first member that responds, and those of its peers.
@@ -52,7 +52,7 @@ async function knownToComponents(
   timeoutMs: number,
 ): Promise<MemberName[]> {
   const target = targetOfMembers({ names, witnesses: [], isCluster }, credentials);
-  const survey = new Survey(machine, { ...target, timeoutMs });
+  const survey = new TopologySurvey(machine, { ...target, timeoutMs });
   try {
     const seeds = [...survey.probes.values()];
     await Promise.all(seeds.map((probe) => probe.read()));

@@ -5,12 +5,12 @@
 import { credentialsFromText, type Credentials } from '../../../client/credentials.js';
 import { openSite, respond, type Route } from '../../../operations/monitoring/web/http-server.js';
 import type { HttpListener, HttpResponse } from '../../../base/platform/http.js';
-import { bindHostsOf } from '../../../member/addresses/listening.js';
+import { bindHostsOf } from '../../../member/addresses/bind-addresses.js';
 import { addressOf, type MemberName } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
+import type { Report } from '../../../member/model/status-report.js';
 import type { AccessSettings, Machine } from '../../../member/model/settings.js';
-import { passwordHash } from '../../../member/model/users.js';
-import type { Service } from './service.js';
+import { passwordHash } from '../../../member/model/internal-users.js';
+import type { Service } from './service-status.js';
 
 export async function openMemberHttpServer(
   machine: Machine,
@@ -80,8 +80,8 @@ async function watch(
   const [{ Monitor }, { OnDemandMonitor }, { fetchMembersLoad }, { targetOfMembers }] = await Promise.all([
     import('../../../operations/monitoring/live/monitor.js'),
     import('./on-demand-monitor.js'),
-    import('./members-load.js'),
-    import('../../../operations/monitoring/reading/member-target.js'),
+    import('./member-load-query.js'),
+    import('../../../operations/monitoring/reading/member-probe-target.js'),
   ]);
   const credentials = credentialsFromText(undefined, () => access.passwords().at(0));
   const reports = (): Report[] => [

@@ -8,8 +8,8 @@ import { FailoverCounters } from '../../../operations/monitoring/web/failover-co
 import { routesOf } from '../../../operations/monitoring/web/routes.js';
 import type { Route } from '../../../operations/monitoring/web/http-server.js';
 import type { Platform, Timer } from '../../../base/platform/platform.js';
-import type { Report } from '../../../member/model/report.js';
-import type { Service } from './service.js';
+import type { Report } from '../../../member/model/status-report.js';
+import type { Service } from './service-status.js';
 
 /**
  * The idle time after which the monitor stops. It is longer than the usual intervals of scrapes and health checks, because a first reading

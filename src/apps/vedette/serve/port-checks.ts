@@ -4,7 +4,7 @@ import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { hasListener } from '../../topologies/ports/ports.js';
+import { hasListener } from '../../topologies/ports/port-availability.js';
 
 /** The processes of a member that was killed a moment ago may still have its ports and its directory. */
 export const PORT_WAIT_MS = 2000;

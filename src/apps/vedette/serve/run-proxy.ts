@@ -5,18 +5,18 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { Proxy } from '../../../proxy/proxy.js';
 import { DEFAULTS } from '../../../proxy/settings.js';
-import { listenTlsFor } from '../listen-tls.js';
+import { listenTlsFor } from '../listener-tls-flags.js';
 import { hasMembers, PROXY_PORT, proxySettings, type ProxyFlags } from '../proxy-flags.js';
 import { onTerminationSignal } from '../signals.js';
 import { listenForHttp } from '../http-flags.js';
 import { platformFor } from '../tls-flags.js';
 import { checkPort, checkSocket } from './port-checks.js';
-import type { ProxyService, RunningProxy } from './sidecar.js';
+import type { ProxyService, RunningProxy } from './sidecar-proxy-service.js';
 
 /** @throws ServeError, TlsFileError, PasswordFileError */
 export async function runProxy(platform: Platform, flags: ProxyFlags): Promise<void> {
   const { log, start } = hasMembers(flags)
-    ? (await import('./sidecar.js')).sidecar(platform, flags)
+    ? (await import('./sidecar-proxy-service.js')).sidecar(platform, flags)
     : discoveringProxy(platform, flags);
   let running: RunningProxy | null = null;
   let isStopping = false;

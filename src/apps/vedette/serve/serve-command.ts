@@ -7,7 +7,7 @@ import { CLIENT_PORT, MAX_SHARDS } from '../../../member/model/member-list.js';
 import { addUrlHook } from '../address-flags.js';
 import { isNo, millisecondsFrom, parseDuration, portNumber } from '../option-values.js';
 import { addProxyOptions, checkProxyFlags, clusterOption, DEFAULT_DIRECTORY } from '../proxy-flags.js';
-import { publicKeysOption } from '../backup/key-flags.js';
+import { publicKeysOption } from '../backup/encryption-key-flags.js';
 import { withoutUrls, type ServeFlags } from './serve-flags.js';
 
 export const MIN_DOWN_AFTER_MS = 200;

@@ -8,11 +8,11 @@ import { keepFilesPrivate } from '../../../base/platform/node/machine.js';
 import type { Disk, Platform } from '../../../base/platform/platform.js';
 import { logLockName } from '../../../engine/persistence/file-locks.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
-import { bindHostsOf } from '../../../member/addresses/listening.js';
+import { bindHostsOf } from '../../../member/addresses/bind-addresses.js';
 import { savedName } from '../../../member/directory/member-directory.js';
 import { Member } from '../../../member/member.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { shardedLayoutOf } from '../../../member/model/layout.js';
+import { shardedLayoutOf } from '../../../member/model/shard-layout.js';
 import {
   addressOf,
   isSharded,
@@ -21,10 +21,10 @@ import {
   type MemberName,
   type PortKind,
 } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
+import type { Report } from '../../../member/model/status-report.js';
 import type { AccessSettings } from '../../../member/model/settings.js';
 import { onTerminationSignal } from '../signals.js';
-import { accessSettings, listOf, memberSettings, metricsTokens } from './flag-settings.js';
+import { accessSettings, listOf, memberSettings, metricsTokens } from './settings-from-flags.js';
 import { LocalMachine } from './local-machine.js';
 import type { MemberBackup } from './member-backup.js';
 import { openMemberHttpServer } from './member-http-server.js';

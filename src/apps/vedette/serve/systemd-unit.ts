@@ -3,8 +3,8 @@ import { SystemdNotifier } from '../../../instance/launch/systemd-notifier.js';
 import type { Logger } from '../../../base/log/logger.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { withoutLineBreaks } from '../../../base/resp/ascii.js';
-import { noteTextsOf } from '../../../member/model/report.js';
-import type { Service } from './service.js';
+import { noteTextsOf } from '../../../member/model/status-report.js';
+import type { Service } from './service-status.js';
 
 /** The time for the stop itself, after the wait for the member's turn. */
 const STOP_TIMEOUT_MS = 60_000;

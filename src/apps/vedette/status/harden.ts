@@ -1,11 +1,11 @@
 /** `vedette status --harden`: prints the steps to lossless and fast failovers as a shell script. It changes nothing itself. */
 import { hardeningOf } from '../../../operations/monitoring/hardening/hardening.js';
-import { findOpenAccess } from '../../../operations/monitoring/hardening/open-access.js';
-import type { CliPrefixes, Hardening } from '../../../operations/monitoring/hardening/script.js';
+import { findOpenAccess } from '../../../operations/monitoring/hardening/unauthenticated-access.js';
+import type { CliPrefixes, Hardening } from '../../../operations/monitoring/hardening/hardening-script.js';
 import { line } from '../../../operations/monitoring/model/advice/step.js';
-import { assess } from '../../../operations/monitoring/model/assess.js';
-import { Survey } from '../../../operations/monitoring/reading/survey.js';
-import type { Screen } from '../screen.js';
+import { assess } from '../../../operations/monitoring/model/assess-topology.js';
+import { TopologySurvey } from '../../../operations/monitoring/reading/topology-survey.js';
+import type { OutputPrinter } from '../output-printer.js';
 import type { Access, TargetFlags } from '../target-flags.js';
 import { wrap } from '../text-layout.js';
 
@@ -14,7 +14,7 @@ const OF_SINGLE_SERVER =
   'This is a server without a cluster. If sentinels monitor it, name one of them. Otherwise it needs replicas and sentinels for a failover, or `vedette serve`.';
 
 /** @returns the exit status: 1 if no steps are safe now */
-export async function harden(access: Access, screen: Screen, flags: TargetFlags): Promise<number> {
+export async function harden(access: Access, screen: OutputPrinter, flags: TargetFlags): Promise<number> {
   const hardening = await plan(access, flags);
   if (typeof hardening === 'string') {
     screen.error(wrap(`No steps are safe now. ${hardening} Fix that first.`));
@@ -30,7 +30,7 @@ async function plan(access: Access, flags: TargetFlags): Promise<Hardening | str
   const note =
     access.reports !== undefined ? OF_MEMBERS : target.mode === 'standalone' ? OF_SINGLE_SERVER : null;
   if (note !== null) return { steps: [], notes: [note], permissions: { server: [], sentinel: [] } };
-  const survey = new Survey(machine, target);
+  const survey = new TopologySurvey(machine, target);
   try {
     const status = assess(await survey.readAll(), cli);
     const open = await findOpenAccess(machine, survey, cli.includes('--cert'));
@@ -59,7 +59,11 @@ function prefixesOf({ cli, target }: Access, flags: TargetFlags): CliPrefixes {
   };
 }
 
-function printScript(screen: Screen, { steps, notes, permissions }: Hardening, flags: TargetFlags): void {
+function printScript(
+  screen: OutputPrinter,
+  { steps, notes, permissions }: Hardening,
+  flags: TargetFlags,
+): void {
   const comment = (text: string): void =>
     screen.line(screen.colors.dim(`# ${wrap(text, 2).replaceAll('\n ', '\n#')}`));
   const { password, sentinelPassword, user, sentinelUser = user } = flags;

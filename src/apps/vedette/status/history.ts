@@ -3,17 +3,17 @@ import { formatTimestamp } from '../../../base/log/timestamp.js';
 import { formatDuration } from '../../../base/text/format.js';
 import { HistoryCollector } from '../../../operations/monitoring/history/history-collector.js';
 import { joinedSteps } from '../../../operations/monitoring/history/failovers.js';
-import { assess } from '../../../operations/monitoring/model/assess.js';
-import { Survey } from '../../../operations/monitoring/reading/survey.js';
-import type { Screen } from '../screen.js';
+import { assess } from '../../../operations/monitoring/model/assess-topology.js';
+import { TopologySurvey } from '../../../operations/monitoring/reading/topology-survey.js';
+import type { OutputPrinter } from '../output-printer.js';
 import type { Access } from '../target-flags.js';
 import { wrap } from '../text-layout.js';
 
 const TIME_WIDTH = 10;
 
 /** @returns the exit status: 0, or 2 if no member responds */
-export async function history({ machine, target, cli }: Access, screen: Screen): Promise<number> {
-  const survey = new Survey(machine, target);
+export async function history({ machine, target, cli }: Access, screen: OutputPrinter): Promise<number> {
+  const survey = new TopologySurvey(machine, target);
   try {
     const readings = await survey.readAll();
     const chronicle = new HistoryCollector();

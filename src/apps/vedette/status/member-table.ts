@@ -1,7 +1,7 @@
 /** The members of a topology as a table of at most 80 columns, for `vedette status` and `vedette up`. */
 import { formatBytes } from '../../../base/text/format.js';
 import type { InstanceStatus } from '../../../operations/monitoring/model/status.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import { COLUMNS, columnWidths, formatTable, GAP } from '../text-layout.js';
 
 interface Row {
@@ -30,7 +30,7 @@ const MIN_COLUMNS = 3;
 
 /** A member's progress and disagreement follow its row. Columns that do not fit are left out, the last ones first. */
 export function printMembers<Member extends Row>(
-  screen: Screen,
+  screen: OutputPrinter,
   members: readonly Member[],
   wanted: readonly Column<Member>[],
 ): void {

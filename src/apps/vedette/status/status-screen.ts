@@ -8,18 +8,18 @@ import {
   paragraphsOf,
   shownMigration,
   type Paragraph,
-} from '../../../operations/monitoring/headline.js';
-import { backupText } from '../../../operations/monitoring/model/backup.js';
+} from '../../../operations/monitoring/status-headline.js';
+import { backupText } from '../../../operations/monitoring/model/backup-status.js';
 import {
   shardTitle,
   type GroupStatus,
   type ManagedMemberStatus,
   type Status,
 } from '../../../operations/monitoring/model/status.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import { COLUMNS, wrap } from '../text-layout.js';
 import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from './member-table.js';
-import { consistencyText } from '../../../operations/monitoring/model/consistency.js';
+import { consistencyText } from '../../../operations/monitoring/model/consistency-check-results.js';
 
 const LABELS = {
   healthy: 'HEALTHY',
@@ -35,7 +35,12 @@ const MAX_COMMANDS = 3;
 const COMMAND_INDENT = '  $ ';
 
 /** @param showsAll also each server and sentinel, each verdict and each step */
-export function printStatus(screen: Screen, status: Status, utcOffsetMs: number, showsAll: boolean): void {
+export function printStatus(
+  screen: OutputPrinter,
+  status: Status,
+  utcOffsetMs: number,
+  showsAll: boolean,
+): void {
   const isLarge = !showsAll && status.groups.length > MAX_GROUPS;
   const noticed = [
     ...status.members.filter(({ state, disagreement }) => state !== 'up' || disagreement !== null),
@@ -96,7 +101,7 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
 }
 
 export function printHeadline(
-  screen: Screen,
+  screen: OutputPrinter,
   status: Status,
   utcOffsetMs: number,
   maxMembers?: number,
@@ -116,7 +121,11 @@ export function groupColumn({ mode, served }: Status): Column {
   };
 }
 
-function printServedMembers(screen: Screen, status: Status, members: readonly ManagedMemberStatus[]): void {
+function printServedMembers(
+  screen: OutputPrinter,
+  status: Status,
+  members: readonly ManagedMemberStatus[],
+): void {
   printMembers(screen, members, [
     { title: 'MEMBER', cell: ({ name }) => name },
     { title: 'ROLE', cell: ({ role }) => role ?? '' },
@@ -137,7 +146,7 @@ function slotsOf({ group, machine }: ManagedMemberStatus, { mode, groups }: Stat
   return machine === undefined ? group : String(groups.find(({ name }) => name === group)?.slotCount ?? 0);
 }
 
-function label({ colors }: Screen, severity: keyof typeof LABELS): string {
+function label({ colors }: OutputPrinter, severity: keyof typeof LABELS): string {
   const color = {
     healthy: colors.green,
     'at-risk': colors.yellow,
@@ -150,7 +159,7 @@ function label({ colors }: Screen, severity: keyof typeof LABELS): string {
 }
 
 function verdictOf(
-  { colors }: Screen,
+  { colors }: OutputPrinter,
   { mode, served }: Status,
   group: GroupStatus,
   forecast: string,
@@ -161,7 +170,7 @@ function verdictOf(
 }
 
 function printCause(
-  screen: Screen,
+  screen: OutputPrinter,
   paragraph: Paragraph,
   severity: keyof typeof LABELS,
   showsAll: boolean,

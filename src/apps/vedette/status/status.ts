@@ -3,12 +3,12 @@ import {
   findOpenAccess,
   openAccessText,
   type OpenAccess,
-} from '../../../operations/monitoring/hardening/open-access.js';
-import { assess } from '../../../operations/monitoring/model/assess.js';
+} from '../../../operations/monitoring/hardening/unauthenticated-access.js';
+import { assess } from '../../../operations/monitoring/model/assess-topology.js';
 import type { Health, Status } from '../../../operations/monitoring/model/status.js';
-import { Survey } from '../../../operations/monitoring/reading/survey.js';
-import { noteTextsOf } from '../../../member/model/report.js';
-import type { Screen } from '../screen.js';
+import { TopologySurvey } from '../../../operations/monitoring/reading/topology-survey.js';
+import { noteTextsOf } from '../../../member/model/status-report.js';
+import type { OutputPrinter } from '../output-printer.js';
 import type { Access } from '../target-flags.js';
 import { wrap } from '../text-layout.js';
 import { printStatus } from './status-screen.js';
@@ -16,7 +16,7 @@ import { printStatus } from './status-screen.js';
 const EXIT_STATUS: Readonly<Record<Health, number>> = { healthy: 0, 'at-risk': 1, down: 2 };
 
 /** @param showsAll leave nothing out to fit the screen */
-export async function status(access: Access, screen: Screen, showsAll: boolean): Promise<number> {
+export async function status(access: Access, screen: OutputPrinter, showsAll: boolean): Promise<number> {
   const model = await readStatus(access, true);
   const notes = [...new Set(access.reports?.flatMap(noteTextsOf))];
   const { absence } = access;
@@ -48,7 +48,7 @@ export async function readStatus(
   { machine, target, cli }: Access,
   checksAccess = false,
 ): Promise<Status & { readonly openAccess?: OpenAccess }> {
-  const survey = new Survey(machine, target);
+  const survey = new TopologySurvey(machine, target);
   try {
     const model = assess(await survey.readAll(), cli);
     if (!checksAccess || target.group !== undefined || model.health === 'down') return model;

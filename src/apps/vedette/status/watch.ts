@@ -1,7 +1,7 @@
 /** `vedette watch`: serves the dashboard, the metrics and the health checks of a topology until it gets a termination signal. */
 import { Monitor } from '../../../operations/monitoring/live/monitor.js';
 import { routesOf } from '../../../operations/monitoring/web/routes.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import { untilTerminationSignal } from '../signals.js';
 import { listenForHttp, type HttpFlags } from '../http-flags.js';
 import type { Access } from '../target-flags.js';
@@ -13,7 +13,7 @@ export interface WatchFlags extends HttpFlags {
   readonly showKeys?: true;
 }
 
-export async function watch(access: Access, screen: Screen, flags: WatchFlags): Promise<number> {
+export async function watch(access: Access, screen: OutputPrinter, flags: WatchFlags): Promise<number> {
   const { machine, target, cli } = access;
   const monitor = new Monitor(machine, target, cli);
   const ending = untilTerminationSignal(machine, () => undefined);

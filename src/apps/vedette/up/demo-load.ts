@@ -3,8 +3,8 @@
  * there is one.
  */
 import { MasterDiscovery } from '../../../client/master-discovery.js';
-import { discoveryLogins } from '../../../operations/monitoring/live/local-observer.js';
-import type { LabState } from '../../../operations/monitoring/web/messages.js';
+import { discoveryLogins } from '../../../operations/monitoring/live/local-failover-observer.js';
+import type { LabState } from '../../../operations/monitoring/web/dashboard-messages.js';
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Topology } from '../../topologies/topology.js';

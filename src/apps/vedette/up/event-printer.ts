@@ -3,10 +3,16 @@
  * printed once, unless the output is verbose.
  */
 import { STEPS } from '../../../failover/steps.js';
-import type { LocalObserver, ObservedStep } from '../../../operations/monitoring/live/local-observer.js';
-import { describeEvent, type LiveStep } from '../../../operations/monitoring/live/raw-events.js';
+import type {
+  LocalFailoverObserver,
+  ObservedStep,
+} from '../../../operations/monitoring/live/local-failover-observer.js';
+import {
+  describeEvent,
+  type LiveStep,
+} from '../../../operations/monitoring/live/failover-event-translation.js';
 import type { TopologyControl } from '../../topologies/control/topology-control.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import { COLUMNS, wrap } from '../text-layout.js';
 
 const COLORS = { good: 'green', bad: 'red', doubtful: 'yellow', plain: 'cyan' } as const;
@@ -23,8 +29,8 @@ export class EventPrinter {
 
   /** @param isVerbose print every event, with the time of day */
   constructor(
-    private readonly screen: Screen,
-    private readonly observer: LocalObserver,
+    private readonly screen: OutputPrinter,
+    private readonly observer: LocalFailoverObserver,
     private readonly isVerbose: boolean,
     private readonly publicAddresses: ReadonlyMap<string, string> = new Map(),
   ) {

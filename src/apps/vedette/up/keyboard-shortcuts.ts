@@ -1,8 +1,8 @@
 /** The keyboard shortcuts of `vedette up`, which apply faults. */
 import type { Terminal } from '../../../base/platform/terminal.js';
-import { titleOf, leadCauseOf } from '../../../operations/monitoring/headline.js';
+import { titleOf, leadCauseOf } from '../../../operations/monitoring/status-headline.js';
 import type { Status } from '../../../operations/monitoring/model/status.js';
-import type { Demonstration } from './demonstration.js';
+import type { TopologyPresenter } from './topology-presenter.js';
 import { effectOf, type MasterFault } from './durability-explanations.js';
 import { running } from '../../topologies/control/roles.js';
 import type { TopologyControl } from '../../topologies/control/topology-control.js';
@@ -10,7 +10,7 @@ import type { Member } from '../../topologies/member.js';
 import { ADDRESS, LAG, printMembers, ROLE, STATE, VERSION, type Column } from '../status/member-table.js';
 import { groupColumn, printHeadline } from '../status/status-screen.js';
 import { readStatus, utcOffsetOf } from '../status/status.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import type { EventPrinter } from './event-printer.js';
 
 const CTRL_C = '\x03';
@@ -24,8 +24,8 @@ export class KeyboardShortcuts {
 
   constructor(
     terminal: Terminal,
-    private readonly screen: Screen,
-    private readonly demonstration: Demonstration,
+    private readonly screen: OutputPrinter,
+    private readonly demonstration: TopologyPresenter,
     private readonly control: TopologyControl,
     private readonly printer: EventPrinter,
   ) {

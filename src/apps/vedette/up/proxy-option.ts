@@ -1,6 +1,6 @@
 /** The options `--proxy` and `--proxy-port` of `vedette up`. */
 import type { Platform } from '../../../base/platform/platform.js';
-import { isPortFree } from '../../topologies/ports/ports.js';
+import { isPortFree } from '../../topologies/ports/port-availability.js';
 import type { SentinelTopologySettings } from '../../topologies/sentinel-topology.js';
 import { HOST } from '../../topologies/topology.js';
 import type { UpFlags } from './up-plan.js';

@@ -1,9 +1,9 @@
 /** Keeps the logins of an imported configuration in the directory of `vedette up --dir`. The members' own files may have only hashes. */
 import * as v from 'valibot';
 import type { Disk } from '../../../base/platform/platform.js';
-import { PRIVATE_FILE_MODE } from '../../../base/platform/storage.js';
+import { PRIVATE_FILE_MODE } from '../../../base/platform/backup-storage.js';
 import { LabError } from '../../topologies/errors.js';
-import type { Access } from '../../topologies/imported/access.js';
+import type { Access } from '../../topologies/imported/imported-logins.js';
 import type { ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 
 const FILE = 'imported.json';

@@ -1,10 +1,16 @@
 /** Decides the ports of a new topology of `vedette up sentinel` from `--port` and `--sentinel-port`. */
 import type { Platform } from '../../../base/platform/platform.js';
 import { isInRange, ephemeralPorts } from '../../topologies/ports/ephemeral-ports.js';
-import { LAST_PORT } from '../../topologies/ports/ports.js';
+import { LAST_PORT } from '../../topologies/ports/port-availability.js';
 import { portsOfSentinelTopology, SENTINEL_PORT_DISTANCE } from '../../topologies/sentinel-topology.js';
 import { wrap } from '../text-layout.js';
-import { firstUsable, ephemeralPortsWarning, portsNear, usedOf, type PortChoice } from './port-advice.js';
+import {
+  firstUsable,
+  ephemeralPortsWarning,
+  portsNear,
+  usedOf,
+  type PortChoice,
+} from './free-port-suggestions.js';
 
 export const DEFAULT_MASTER_PORT = 6379;
 const DEFAULT_SENTINEL_PORT = DEFAULT_MASTER_PORT + SENTINEL_PORT_DISTANCE;

@@ -8,7 +8,7 @@ import { lagOf } from '../../topologies/control/replica-lag.js';
 import { flushMasters, running, type Roles } from '../../topologies/control/roles.js';
 import { LabError } from '../../topologies/errors.js';
 import type { Member } from '../../topologies/member.js';
-import { noteTextsOf } from '../../../member/model/report.js';
+import { noteTextsOf } from '../../../member/model/status-report.js';
 import { COUNTER_KEY } from './demo-counter.js';
 import type { ServeGroupTopology } from './serve-group-topology.js';
 import type { ShardServers } from './shard-servers.js';

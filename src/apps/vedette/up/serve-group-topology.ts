@@ -1,7 +1,7 @@
 /** Three members of `vedette serve` on neighbouring ports of this machine, and a proxy that no fault hits. */
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { shardedLayoutOf } from '../../../member/model/layout.js';
+import { shardedLayoutOf } from '../../../member/model/shard-layout.js';
 import {
   addressOf,
   parseMemberName,
@@ -16,9 +16,9 @@ import { executablePath } from '../../topologies/programs.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { HOST, Topology, type TopologySettings } from '../../topologies/topology.js';
 import { waitUntil } from '../../topologies/wait.js';
-import { noteTextsOf } from '../../../member/model/report.js';
+import { noteTextsOf } from '../../../member/model/status-report.js';
 import { MemberClient } from '../serve/member-client.js';
-import { withoutInherited } from '../topology-variables.js';
+import { withoutInherited } from '../exec-environment-variables.js';
 import { ShardServers } from './shard-servers.js';
 import { startServeGroupProxy } from './serve-group-proxy.js';
 

@@ -1,6 +1,6 @@
 /** What `vedette up --tls` prints about its certificates, as text and as JSON. */
 import type { Topology } from '../../topologies/topology.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 
 type WithTls = Pick<Topology, 'tls'>;
 
@@ -14,7 +14,7 @@ export function tlsField({ tls }: WithTls): object {
   return tls === null ? {} : { tls: tls.files };
 }
 
-export function introduceTls(screen: Screen, { tls }: WithTls): void {
+export function introduceTls(screen: OutputPrinter, { tls }: WithTls): void {
   if (tls === null) return;
   const { ca, cert, key } = tls.files;
   screen.field('CA', ca);

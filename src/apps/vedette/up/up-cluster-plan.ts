@@ -8,7 +8,7 @@ import { isGiven, requireMatchingOptions } from './saved-topology-options.js';
 import { saveImportedLogins, readSavedLogins } from './saved-logins.js';
 import { readSavedCluster } from '../../topologies/saved-topology.js';
 import { makeLogFromSnapshot } from './snapshot-to-aof.js';
-import { ephemeralPortsWarning, portChoiceOf, portsNear, startAtPort } from './port-advice.js';
+import { ephemeralPortsWarning, portChoiceOf, portsNear, startAtPort } from './free-port-suggestions.js';
 import { proxyFrom } from './proxy-option.js';
 import { PERSISTENCE_DIRECTIVES, repeatEngine } from '../../topologies/topology.js';
 import { demonstrateCluster } from './up-cluster.js';

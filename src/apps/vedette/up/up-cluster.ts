@@ -1,6 +1,6 @@
 /** Shows a cluster in `vedette up cluster`: the masters, which share the slots, and their replicas. */
 import { formatAddress } from '../../../client/address.js';
-import { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
+import { LocalFailoverObserver } from '../../../operations/monitoring/live/local-failover-observer.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import {
   startClusterTopology,
@@ -8,33 +8,33 @@ import {
   type ClusterTopologySettings,
 } from '../../topologies/cluster/cluster-topology.js';
 import { NodeRoles } from '../../topologies/control/node-roles.js';
-import { addressesOf, clusterVariables } from '../topology-variables.js';
-import type { Demonstration } from './demonstration.js';
+import { addressesOf, clusterVariables } from '../exec-environment-variables.js';
+import type { TopologyPresenter } from './topology-presenter.js';
 import type { Member } from '../../topologies/member.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import type { Access } from '../target-flags.js';
 import { invocationOf } from '../command-invocation.js';
 import { introduceTls, tlsFlagsFor } from './tls-output.js';
-import { accessTo } from './topology-access.js';
+import { accessTo } from './monitoring-target.js';
 
 export async function demonstrateCluster(
   platform: Platform,
   options: ClusterTopologySettings,
-): Promise<Demonstration> {
+): Promise<TopologyPresenter> {
   return new ClusterDemonstration(platform, await startClusterTopology(platform, options));
 }
 
-class ClusterDemonstration implements Demonstration {
+class ClusterDemonstration implements TopologyPresenter {
   readonly roles: NodeRoles;
-  readonly observer: LocalObserver;
+  readonly observer: LocalFailoverObserver;
 
   constructor(
     private readonly platform: Platform,
     readonly topology: ClusterTopology,
   ) {
     this.roles = new NodeRoles(topology);
-    this.observer = new LocalObserver(platform, topology);
+    this.observer = new LocalFailoverObserver(platform, topology);
   }
 
   get proxy(): TopologyProxy | null {
@@ -59,7 +59,7 @@ class ClusterDemonstration implements Demonstration {
     return { masters: addressesOf(firstMasters), replicas: addressesOf(firstReplicas), ...proxy };
   }
 
-  introduce(screen: Screen): void {
+  introduce(screen: OutputPrinter): void {
     const { firstMasters, firstReplicas, directory } = this.topology;
     const { host, port } = firstMasters[0]!.announced;
     screen.field('masters', addressesOf(firstMasters).join(' '));

@@ -15,15 +15,15 @@ import { addConfigOption, addSentinelConfigOptions, printNotes } from '../config
 import { adaptToEngine } from '../../topologies/imported/engine-compatibility.js';
 import { importConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
-import { findStockEngine } from '../../topologies/stock-programs.js';
-import { Screen } from '../screen.js';
+import { findStockEngine } from '../../topologies/stock-executables.js';
+import { OutputPrinter } from '../output-printer.js';
 import { MIN_DOWN_AFTER_MS } from '../serve/serve-command.js';
 import { DEFAULT_MASTER_PORT } from './sentinel-ports.js';
 import { DEFAULT_NODE_PORT, planCluster, type UpClusterFlags } from './up-cluster-plan.js';
 import type { UpFlags, PlanContext, Plan } from './up-plan.js';
 import { planSentinel, type UpSentinelFlags } from './up-sentinel-plan.js';
-import { portChoiceOf } from './port-advice.js';
-import { relaysFor, type RelayFlags, type Relays } from './relay-options.js';
+import { portChoiceOf } from './free-port-suggestions.js';
+import { relaysFor, type RelayFlags, type Relays } from './network-relay-options.js';
 import type { ControlOptions } from './up-control.js';
 import { up } from './up.js';
 
@@ -136,7 +136,7 @@ function addUpServe(
       .option('--watch-port <port>', "the dashboard's port (default: a free one)", portNumber),
   ).action(async (flags: UpServeFlags, command: Command) => {
     const { demonstrateServe, memberConfiguration } = await import('./up-serve.js');
-    const screen = new Screen(terminal, platform, flags.json ?? false);
+    const screen = new OutputPrinter(terminal, platform, flags.json ?? false);
     const choice = portChoiceOf(flags, command);
     if (choice.port === 0 && flags.dir !== undefined)
       throw new RangeError('The members in --dir are named by their ports, so --port cannot be 0');
@@ -231,7 +231,7 @@ async function run(
   roles: readonly string[],
   makePlan: (context: PlanContext) => Plan,
 ): Promise<number> {
-  const screen = new Screen(terminal, platform, flags.json ?? false);
+  const screen = new OutputPrinter(terminal, platform, flags.json ?? false);
   const read = importConfiguration(platform, flags);
   const imported = read && (await adaptToEngine(platform, flags.engine, read));
   printNotes(screen, imported?.notes ?? []);

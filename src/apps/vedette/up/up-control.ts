@@ -1,6 +1,6 @@
 /** Gives a topology of `vedette up` its control, connects that to the observer, and serves it over HTTP. */
 import { maxOf } from '../../../base/platform/arrays.js';
-import type { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
+import type { LocalFailoverObserver } from '../../../operations/monitoring/live/local-failover-observer.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { LinkFaults } from '../../topologies/control/link-faults.js';
 import { Timeline, type Fault } from '../../topologies/control/timeline.js';
@@ -9,7 +9,7 @@ import type { FaultNetwork } from '../../topologies/fault-network.js';
 import type { Member } from '../../topologies/member.js';
 import { defaultLimitMs } from '../../topologies/wait.js';
 import { openControlHttpServer, type ControlHttpServer } from '../control/control-http-server.js';
-import type { Demonstration } from './demonstration.js';
+import type { TopologyPresenter } from './topology-presenter.js';
 
 export interface ControlOptions {
   readonly host: string;
@@ -28,7 +28,7 @@ export interface OpenControl extends ControlHttpServer {
 /** @throws LabError PORT_IN_USE */
 export async function openControl(
   platform: Platform,
-  demonstration: Demonstration,
+  demonstration: TopologyPresenter,
   options: ControlOptions,
 ): Promise<OpenControl> {
   const { topology, roles, observer } = demonstration;
@@ -89,7 +89,7 @@ function linksOf(network: FaultNetwork | undefined): LinkFaults | string {
   return 'Link faults need an --announce-host that is an address of this machine';
 }
 
-function reportLinkFaults(control: TopologyControl, observer: LocalObserver): void {
+function reportLinkFaults(control: TopologyControl, observer: LocalFailoverObserver): void {
   const { members } = control.topology;
   const faulted = new Set<Member>();
   const report = (names: readonly string[], sign: 'cut' | 'link', detail: string): void => {

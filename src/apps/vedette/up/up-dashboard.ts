@@ -2,7 +2,7 @@
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress } from '../../../client/address.js';
 import { Monitor } from '../../../operations/monitoring/live/monitor.js';
-import type { Fault, LabState } from '../../../operations/monitoring/web/messages.js';
+import type { Fault, LabState } from '../../../operations/monitoring/web/dashboard-messages.js';
 import { routesOf, type Lab } from '../../../operations/monitoring/web/routes.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { TopologyControl } from '../../topologies/control/topology-control.js';
@@ -10,13 +10,13 @@ import { LabError } from '../../topologies/errors.js';
 import type { Member } from '../../topologies/member.js';
 import { DEFAULT_DASHBOARD_PORT, listenForHttp } from '../http-flags.js';
 import type { Access } from '../target-flags.js';
-import type { Demonstration } from './demonstration.js';
+import type { TopologyPresenter } from './topology-presenter.js';
 import { DemoLoad } from './demo-load.js';
 
 /** @param port undefined: the usual one, or any free one if that is in use */
 export async function openDashboard(
   platform: Platform,
-  demonstration: Demonstration,
+  demonstration: TopologyPresenter,
   control: TopologyControl,
   port: number | undefined,
 ): Promise<{ url: string; close(): void }> {
@@ -46,7 +46,7 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
 
   constructor(
     private readonly access: Access,
-    private readonly shown: Demonstration,
+    private readonly shown: TopologyPresenter,
     private readonly control: TopologyControl,
     private readonly monitor: Monitor,
   ) {

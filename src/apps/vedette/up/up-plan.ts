@@ -1,13 +1,13 @@
 /** The input and the result of planning a topology for `vedette up`. */
 import type { Command } from 'commander';
-import type { Demonstration } from './demonstration.js';
+import type { TopologyPresenter } from './topology-presenter.js';
 import type { PersistentDirectory } from './persistent-directory.js';
 import type {
   ConfigurationFiles,
   ImportedConfiguration,
 } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
-import type { RelayFlags, Relays } from './relay-options.js';
+import type { RelayFlags, Relays } from './network-relay-options.js';
 
 /** Options of `up sentinel` and `up cluster`. */
 export interface UpFlags extends RelayFlags, ConfigurationFiles {
@@ -41,5 +41,5 @@ export interface Plan {
   readonly summary: string;
   /** What `--demo` has switched on. */
   readonly demoNote?: string;
-  readonly start: (warn: (text: string) => void) => Promise<Demonstration>;
+  readonly start: (warn: (text: string) => void) => Promise<TopologyPresenter>;
 }

@@ -12,7 +12,7 @@ import { isGiven, requireMatchingOptions } from './saved-topology-options.js';
 import { saveImportedLogins, readSavedLogins } from './saved-logins.js';
 import { readSavedSentinelTopology, type SavedSentinelTopology } from '../../topologies/saved-topology.js';
 import { makeLogFromSnapshot } from './snapshot-to-aof.js';
-import { portChoiceOf, startAtPort } from './port-advice.js';
+import { portChoiceOf, startAtPort } from './free-port-suggestions.js';
 import { proxyFrom } from './proxy-option.js';
 import { firstSentinelPort, otherChoices } from './sentinel-ports.js';
 import { PERSISTENCE_DIRECTIVES, repeatEngine } from '../../topologies/topology.js';

@@ -2,13 +2,13 @@
  * Shows a sentinel topology in `vedette up sentinel`: one master, its replicas, and the sentinels that monitor them.
  */
 import { formatAddress } from '../../../client/address.js';
-import { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
+import { LocalFailoverObserver } from '../../../operations/monitoring/live/local-failover-observer.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { SentinelRoles } from '../../topologies/control/sentinel-roles.js';
-import { addressesOf, sentinelVariables } from '../topology-variables.js';
-import type { Demonstration } from './demonstration.js';
+import { addressesOf, sentinelVariables } from '../exec-environment-variables.js';
+import type { TopologyPresenter } from './topology-presenter.js';
 import type { Member } from '../../topologies/member.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import {
   startSentinelTopology,
   type SentinelTopology,
@@ -18,25 +18,25 @@ import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Access } from '../target-flags.js';
 import { invocationOf } from '../command-invocation.js';
 import { introduceTls, tlsFlagsFor } from './tls-output.js';
-import { accessTo } from './topology-access.js';
+import { accessTo } from './monitoring-target.js';
 
 export async function demonstrateSentinel(
   platform: Platform,
   options: SentinelTopologySettings,
-): Promise<Demonstration> {
+): Promise<TopologyPresenter> {
   return new SentinelDemonstration(platform, await startSentinelTopology(platform, options));
 }
 
-class SentinelDemonstration implements Demonstration {
+class SentinelDemonstration implements TopologyPresenter {
   readonly roles: SentinelRoles;
-  readonly observer: LocalObserver;
+  readonly observer: LocalFailoverObserver;
 
   constructor(
     private readonly platform: Platform,
     readonly topology: SentinelTopology,
   ) {
     this.roles = new SentinelRoles(topology);
-    this.observer = new LocalObserver(platform, topology);
+    this.observer = new LocalFailoverObserver(platform, topology);
   }
 
   get firstMaster(): Member {
@@ -62,7 +62,7 @@ class SentinelDemonstration implements Demonstration {
     return { masterName, master, replicas, sentinels: addressesOf(sentinels), ...proxy };
   }
 
-  introduce(screen: Screen): void {
+  introduce(screen: OutputPrinter): void {
     const { masterName, sentinels, directory } = this.topology;
     const [master, ...replicas] = this.serverAddresses;
     const [sentinel] = sentinels as [Member, ...Member[]];

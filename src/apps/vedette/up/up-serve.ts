@@ -1,24 +1,24 @@
 /** Shows three members of `vedette serve` in `vedette up serve`. */
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
-import { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
-import { DEFAULT_TIMEOUT_MS } from '../../../operations/monitoring/reading/survey.js';
+import { LocalFailoverObserver } from '../../../operations/monitoring/live/local-failover-observer.js';
+import { DEFAULT_TIMEOUT_MS } from '../../../operations/monitoring/reading/topology-survey.js';
 import { RESERVED_DIRECTIVES } from '../../../base/config/scopes.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { addressOf, checkedList, CLIENT_PORT, isMemberName } from '../../../member/model/member-list.js';
-import { CONTROL_USER, type LineArgs } from '../../topologies/imported/access.js';
+import { CONTROL_USER, type LineArgs } from '../../topologies/imported/imported-logins.js';
 import { textOfLines, type ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Member } from '../../topologies/member.js';
 import { ReservedPorts } from '../../topologies/ports/reserved-ports.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import { HOST, requireFreePorts, waitForFreePorts } from '../../topologies/topology.js';
 import { defaultLimitMs, waitUntil } from '../../topologies/wait.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import { accessToMembers, type Access } from '../target-flags.js';
-import { commonVariables } from '../topology-variables.js';
+import { commonVariables } from '../exec-environment-variables.js';
 import { invocationOf } from '../command-invocation.js';
-import type { Demonstration } from './demonstration.js';
-import { portsNear, startAtPort, usedOf } from './port-advice.js';
-import type { Relays } from './relay-options.js';
+import type { TopologyPresenter } from './topology-presenter.js';
+import { portsNear, startAtPort, usedOf } from './free-port-suggestions.js';
+import type { Relays } from './network-relay-options.js';
 import { ServeGroupRoles } from './serve-group-roles.js';
 import {
   MEMBER_COUNT,
@@ -128,8 +128,8 @@ async function demonstrate(platform: Platform, topology: ServeGroupTopology): Pr
   }
 }
 
-class ServeDemonstration implements Demonstration {
-  readonly observer: LocalObserver;
+class ServeDemonstration implements TopologyPresenter {
+  readonly observer: LocalFailoverObserver;
   private readonly proxyAddress: HostAndPort;
 
   constructor(
@@ -155,7 +155,7 @@ class ServeDemonstration implements Demonstration {
         call: member.call.bind(member),
       };
     });
-    this.observer = new LocalObserver(platform, {
+    this.observer = new LocalFailoverObserver(platform, {
       ...(shardServers === null
         ? { members: [...members, ...sentinels], masterName }
         : { members: shardServers.all }),
@@ -205,7 +205,7 @@ class ServeDemonstration implements Demonstration {
     return { members, ...discovery, proxy: formatAddress(this.proxyAddress) };
   }
 
-  introduce(screen: Screen): void {
+  introduce(screen: OutputPrinter): void {
     const { names, directory } = this.topology;
     screen.field('members', names.join(' '));
     screen.field('proxy', formatAddress(this.proxyAddress), '(a separate proxy, unaffected by faults)');

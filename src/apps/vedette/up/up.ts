@@ -4,12 +4,12 @@
  */
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
-import type { Demonstration } from './demonstration.js';
+import type { TopologyPresenter } from './topology-presenter.js';
 import { meaningOf } from './durability-explanations.js';
-import { runCommand } from '../run-command.js';
-import type { Screen } from '../screen.js';
+import { runCommand } from '../run-shell-command.js';
+import type { OutputPrinter } from '../output-printer.js';
 import { onTerminationSignal } from '../signals.js';
-import { redirectedVariables } from '../topology-variables.js';
+import { redirectedVariables } from '../exec-environment-variables.js';
 import { EventPrinter } from './event-printer.js';
 import { DemoCounter } from './demo-counter.js';
 import { tlsField } from './tls-output.js';
@@ -24,7 +24,7 @@ export interface UpOptions {
   /** What `--demo` has switched on. */
   readonly demoNote?: string | undefined;
   /** Starts the topology; only {@link up} closes it. */
-  readonly start: () => Promise<Demonstration>;
+  readonly start: () => Promise<TopologyPresenter>;
   /** A shell command to run against the topology. */
   readonly command: string | undefined;
   /** Print every event, not only the main steps. */
@@ -37,7 +37,7 @@ export interface UpOptions {
 }
 
 interface Running {
-  readonly demonstration: Demonstration;
+  readonly demonstration: TopologyPresenter;
   readonly site: OpenControl;
   readonly tookMs: number;
 }
@@ -46,7 +46,7 @@ interface Running {
 export async function up(
   platform: Platform,
   terminal: Terminal,
-  screen: Screen,
+  screen: OutputPrinter,
   options: UpOptions,
 ): Promise<number> {
   const { command, summary } = options;
@@ -108,7 +108,7 @@ export async function up(
 async function show(
   platform: Platform,
   terminal: Terminal,
-  screen: Screen,
+  screen: OutputPrinter,
   { summary, demoNote, isVerbose, hasCounter, page: wanted }: UpOptions,
   { demonstration, site, tookMs }: Running,
   stopRequested: Promise<void>,
@@ -165,7 +165,7 @@ async function show(
   return 0;
 }
 
-function explainFaults(screen: Screen, { variables }: OpenControl, hasKeys: boolean): void {
+function explainFaults(screen: OutputPrinter, { variables }: OpenControl, hasKeys: boolean): void {
   screen.line();
   screen.line('  For `vedette control` in another terminal:');
   for (const [name, value] of Object.entries(variables)) screen.line(`  export ${name}=${value}`);

@@ -6,12 +6,12 @@ import { infoFields, type InfoFields } from '../../../client/info.js';
 import type { Reply } from '../../../client/reply.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { addressOf, type MemberName } from '../../../member/model/member-list.js';
-import type { Report } from '../../../member/model/report.js';
+import type { Report } from '../../../member/model/status-report.js';
 import { counted } from '../../../base/text/format.js';
 import { namesIn } from '../../../replication/consistency/protocol.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import type { MemberClient } from '../serve/member-client.js';
-import type { AdminCommandArgs } from '../../../operations/monitoring/model/managed/admin-command-steps.js';
+import type { AdminCommandArgs } from '../../../operations/monitoring/model/managed/admin-command-advice.js';
 import {
   POLL_MS,
   shardsOf,
@@ -36,7 +36,7 @@ interface Server extends Pick<Report, 'name' | 'list'> {
 /** Resolves to the exit status of the verification. @throws ServeError */
 export async function resync(
   access: MemberClient,
-  screen: Screen,
+  screen: OutputPrinter,
   member: MemberName,
   commandArgs: AdminCommandArgs,
 ): Promise<number> {
@@ -62,7 +62,7 @@ export async function resync(
 
 async function resyncServer(
   access: MemberClient,
-  screen: Screen,
+  screen: OutputPrinter,
   memberReport: Server,
   before: ShardResult,
 ): Promise<void> {

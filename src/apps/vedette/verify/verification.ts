@@ -6,9 +6,9 @@ import type { ClientConnection } from '../../../client/connection.js';
 import { ClientError, reasonOf } from '../../../client/errors.js';
 import { GroupView } from '../../../member/decisions/group-view.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { hostsOf, shardName, type ShardId } from '../../../member/model/layout.js';
+import { hostsOf, shardName, type ShardId } from '../../../member/model/shard-layout.js';
 import { dataMembers, memberOfServer, type MemberName } from '../../../member/model/member-list.js';
-import { newestLayoutIn, type Report } from '../../../member/model/report.js';
+import { newestLayoutIn, type Report } from '../../../member/model/status-report.js';
 import {
   checkStateShape,
   namesIn,

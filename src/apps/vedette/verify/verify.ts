@@ -4,12 +4,12 @@ import { FUNCTIONS } from '../../../engine/persistence/fingerprint/fingerprint.j
 import type { MemberName } from '../../../member/model/member-list.js';
 import { counted } from '../../../base/text/format.js';
 import { namesIn, type Difference, type Progress } from '../../../replication/consistency/protocol.js';
-import type { Screen } from '../screen.js';
+import type { OutputPrinter } from '../output-printer.js';
 import type { MemberClient } from '../serve/member-client.js';
 import {
   adminCommandLine,
   type AdminCommandArgs,
-} from '../../../operations/monitoring/model/managed/admin-command-steps.js';
+} from '../../../operations/monitoring/model/managed/admin-command-advice.js';
 import { verifyAll, type ShardResult, type Verification } from './verification.js';
 
 const EXIT_STATUS = { consistent: 0, inconsistent: 1, incomplete: 2 } as const;
@@ -28,7 +28,7 @@ const PERCENT_PER_LINE = 20;
 /** Resolves to the exit status. @throws ServeError */
 export async function verify(
   access: MemberClient,
-  screen: Screen,
+  screen: OutputPrinter,
   member: MemberName,
   commandArgs: AdminCommandArgs,
 ): Promise<number> {
@@ -36,7 +36,7 @@ export async function verify(
 }
 
 /** Progress goes to standard error, so that the output is only the result. */
-export function progressPrinter(screen: Screen): (progress: Progress) => void {
+export function progressPrinter(screen: OutputPrinter): (progress: Progress) => void {
   let printed = '';
   return ({ stage, percent }) => {
     const step = `${stage} ${Math.floor(percent / PERCENT_PER_LINE)}`;
@@ -47,7 +47,7 @@ export function progressPrinter(screen: Screen): (progress: Progress) => void {
 
 /** Returns the exit status. */
 export function printVerification(
-  screen: Screen,
+  screen: OutputPrinter,
   verification: Verification,
   commandArgs: AdminCommandArgs,
 ): number {
@@ -71,7 +71,7 @@ export function printVerification(
   return EXIT_STATUS[outcome];
 }
 
-function printShard(screen: Screen, shard: ShardResult, commands: readonly string[]): void {
+function printShard(screen: OutputPrinter, shard: ShardResult, commands: readonly string[]): void {
   screen.line();
   if (shard.name !== undefined) screen.line(shard.name);
   if (shard.master !== null) screen.line(`At offset ${shard.offset} of the master ${shard.master}:`);

@@ -1,7 +1,7 @@
 /** Directives of cluster mode. */
 
 import type { DirectiveTable } from '../directive.js';
-import { withoutNewerValues } from '../newer-directives.js';
+import { withoutNewerValues } from '../unsupported-directives.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
 const MAX_HOSTNAME_LENGTH = 255;

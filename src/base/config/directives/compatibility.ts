@@ -5,7 +5,7 @@
 
 import { MIB } from '../../platform/units.js';
 import { refused, type Directive, type DirectiveTable } from '../directive.js';
-import { bindAddresses, someOf } from '../special-types.js';
+import { bindAddresses, someOf } from '../special-directive-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
 const none = { effect: 'none', isRecent: true } as const;

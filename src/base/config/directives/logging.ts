@@ -2,7 +2,7 @@
 
 import { MIB } from '../../platform/units.js';
 import type { DirectiveTable } from '../directive.js';
-import { percentiles } from '../special-types.js';
+import { percentiles } from '../special-directive-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, text, yesNo } from '../value-types.js';
 
 export const loggingDirectives = {

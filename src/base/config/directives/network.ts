@@ -2,7 +2,7 @@
 
 import { MIB } from '../../platform/units.js';
 import type { DirectiveTable } from '../directive.js';
-import { bindAddresses, outputBufferLimits } from '../special-types.js';
+import { bindAddresses, outputBufferLimits } from '../special-directive-types.js';
 import {
   INT_MAX,
   SAFE_MAX,

@@ -1,8 +1,8 @@
 /** Directives for snapshots, the append-only file and loading. */
 
 import type { DirectiveTable } from '../directive.js';
-import { withoutNewerValues } from '../newer-directives.js';
-import { savePoints } from '../special-types.js';
+import { withoutNewerValues } from '../unsupported-directives.js';
+import { savePoints } from '../special-directive-types.js';
 import { INT_MAX, INT_MIN, SAFE_MAX, choice, integer, memory, text, yesNo } from '../value-types.js';
 
 /** Returns a check that refuses paths, because the file must be in `dir`. */

@@ -1,7 +1,7 @@
 /** Directives for the process: its start, environment and shutdown. */
 
 import type { DirectiveTable } from '../directive.js';
-import { oomScores, shutdownOptions, workingDirectory } from '../special-types.js';
+import { oomScores, shutdownOptions, workingDirectory } from '../special-directive-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, optionalText, text, yesNo } from '../value-types.js';
 import { checkTitleTemplate } from '../title-template.js';
 import { REDIS_VERSION } from '../version.js';

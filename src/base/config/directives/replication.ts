@@ -1,7 +1,7 @@
 /** Directives for replication, of masters and replicas. */
 
 import type { DirectiveTable } from '../directive.js';
-import { masterAddress, serverAddresses } from '../special-types.js';
+import { masterAddress, serverAddresses } from '../special-directive-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
 /** The cluster bus has four bits for the election penalty. */

@@ -11,8 +11,8 @@ import { IGNORING_HANDLER } from '../ignoring-handler.js';
 import type { Address, Connection, ConnectionHandler, Timer } from '../platform.js';
 import { systemError } from '../virtual/system-error.js';
 import type { EmbeddedLinks } from './embedded-links.js';
-import { Flow, type FlowItem } from './flow.js';
-import { CLIENTS, type Party } from './link-rule.js';
+import { ConnectionFlow, type FlowItem } from './connection-flow.js';
+import { CLIENTS, type Party } from './link-fault-rule.js';
 
 export interface ConnectionOwner {
   readonly name: Party;
@@ -36,8 +36,8 @@ export class EmbeddedConnection implements Connection {
   handler: ConnectionHandler;
   /** Null until the connection request has passed the link. */
   private inner: Connection | null = null;
-  private readonly incoming: Flow;
-  private readonly outgoing: Flow;
+  private readonly incoming: ConnectionFlow;
+  private readonly outgoing: ConnectionFlow;
   private innerIsClosed = false;
   /** Whether the real connection has been told to close. It then reports `onClose` itself. */
   private isInnerClosing = false;
@@ -67,12 +67,12 @@ export class EmbeddedConnection implements Connection {
     this.handler = handler;
     this.peer = target === null ? CLIENTS : links.partyAt(target);
     const { machine } = links;
-    this.outgoing = new Flow(
+    this.outgoing = new ConnectionFlow(
       machine,
       { isClosed: () => this.isCut, delayMs: () => this.delayMs(owner.name, this.peer) },
       (item) => this.send(item),
     );
-    this.incoming = new Flow(
+    this.incoming = new ConnectionFlow(
       machine,
       {
         isClosed: () => this.isCut || (owner.isAlive && (owner.isSuspended || this.ownerPaused)),

@@ -1,7 +1,7 @@
 /** The links between embedded processes, and to programs outside, with the rule that applies faults to them. */
 import type { Address, Connection, Platform } from '../platform.js';
 import type { ConnectionOwner, EmbeddedConnection } from './connection.js';
-import { OPEN_LINKS, type LinkRule, type Party } from './link-rule.js';
+import { OPEN_LINKS, type LinkRule, type Party } from './link-fault-rule.js';
 
 export class EmbeddedLinks {
   rule: LinkRule = OPEN_LINKS;

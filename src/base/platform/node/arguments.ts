@@ -1,12 +1,12 @@
 /** The arguments of this process with their original bytes. Node replaces bytes that are not UTF-8 by U+FFFD. */
 import { existsSync, readFileSync } from 'node:fs';
-import { decodeEscaping } from '../escaped-bytes.js';
+import { decodeEscaping } from '../surrogate-escape.js';
 
 const REPLACEMENT = '\ufffd';
 /** Only Linux has this file. */
 const COMMAND_LINE = '/proc/self/cmdline';
 
-/** The arguments after the script. Bytes that are not UTF-8 are escaped (escaped-bytes.ts) where the system still has them. */
+/** The arguments after the script. Bytes that are not UTF-8 are escaped (surrogate-escape.ts) where the system still has them. */
 export function programArguments(): readonly string[] {
   const args = process.argv.slice(2);
   if (!args.some((arg) => arg.includes(REPLACEMENT)) || !existsSync(COMMAND_LINE)) return args;

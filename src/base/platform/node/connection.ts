@@ -14,10 +14,10 @@ import { IGNORING_HANDLER } from '../ignoring-handler.js';
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform.js';
 import type { ReadBuffer } from './read-buffer.js';
 import { readToTheEnd } from './read-before-close.js';
-import type { SocketLookUp } from './socket-look-up.js';
+import type { SocketDnsLookup } from './socket-dns-lookup.js';
 import { socketName } from './socket-path.js';
 import { turnEnds } from './end-of-turn.js';
-import { mayGather, unwrittenOf } from './gathered-writes.js';
+import { mayGather, unwrittenOf } from './writev-limits.js';
 
 /** Other runtimes imitate Node's handles, and their descriptors need not be those of the system. */
 export const HAS_SYSTEM_DESCRIPTORS =
@@ -80,7 +80,7 @@ export function openConnection(
   options: ConnectOptions,
   handler: ConnectionHandler,
   readBuffer: ReadBuffer,
-  lookUp: SocketLookUp,
+  lookUp: SocketDnsLookup,
 ): NodeConnection {
   const path = 'path' in address ? address.path : null;
   // A peer may refuse a connection that this process opened: it sends the reason and closes while this side writes.

@@ -10,7 +10,7 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { FileLock } from '../platform.js';
-import { PRIVATE_FILE_MODE } from '../storage.js';
+import { PRIVATE_FILE_MODE } from '../backup-storage.js';
 import { isSystemError } from '../system-errors.js';
 import { hasOtherListener, listenOnLockSocket } from './socket-lock.js';
 

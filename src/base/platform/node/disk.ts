@@ -36,16 +36,16 @@ import type {
   OpenMode,
   Randomness,
 } from '../platform.js';
-import { isRenameRefusal, isText } from '../in-place-replacement.js';
-import { bytesInPlace } from '../replacement-content.js';
-import { PRIVATE_FILE_MODE } from '../storage.js';
+import { isRenameRefusal, isText } from '../in-place-file-replacement.js';
+import { bytesInPlace } from '../file-replacement-content.js';
+import { PRIVATE_FILE_MODE } from '../backup-storage.js';
 import { isSystemError } from '../system-errors.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../temporary-paths.js';
 import { NodeFileHandle } from './file-handle.js';
 import { fileIdentity } from './file-identity.js';
 import { lockFile } from './directory-lock.js';
 import { publishFileSync, replaceFile, replaceFileSync, syncDirectory } from './replace-file.js';
-import { replaceInPlace, replaceInPlaceSync } from './replace-in-place.js';
+import { replaceInPlace, replaceInPlaceSync } from './replace-file-in-place.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 

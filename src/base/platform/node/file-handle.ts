@@ -5,7 +5,7 @@
 import { close, fdatasync, ftruncate, read, truncate, write, writeSync, writev, writevSync } from 'node:fs';
 import type { FileHandle, OpenMode } from '../platform.js';
 import { turnEnds } from './end-of-turn.js';
-import { mayGather, unwrittenOf } from './gathered-writes.js';
+import { mayGather, unwrittenOf } from './writev-limits.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 

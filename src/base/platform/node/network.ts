@@ -4,7 +4,7 @@
 import { chmodSync, lstatSync, unlinkSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { DnsCache } from '../dns-cache.js';
-import { addressFamily, isNumericAddress } from '../numeric-address.js';
+import { addressFamily, isNumericAddress } from '../ip-address.js';
 import type {
   Address,
   AddressBook,
@@ -23,9 +23,9 @@ import { NodeClock } from './clock.js';
 import { acceptConnection, descriptorOf, openConnection } from './connection.js';
 import { eventLoop, soon, uptimeMs } from './event-loop.js';
 import { ReadBuffer } from './read-buffer.js';
-import { SocketLookUp } from './socket-look-up.js';
+import { SocketDnsLookup } from './socket-dns-lookup.js';
 import { areSocketsFiles, socketName } from './socket-path.js';
-import { SystemLookUps } from './system-look-ups.js';
+import { SystemDnsResolver } from './system-dns-resolver.js';
 import { NodeTimers } from './timers.js';
 import { acceptTlsConnection } from './tls/accept.js';
 import { HandshakeQueue } from './tls/handshake-queue.js';
@@ -35,7 +35,7 @@ import { openTlsConnection } from './tls/open.js';
 const DEFAULT_BACKLOG = 511;
 
 /** All platforms of this process share the child processes for lookups. */
-const systemLookUps = new SystemLookUps();
+const systemLookUps = new SystemDnsResolver();
 
 type ReadyCallback = (error: NodeJS.ErrnoException | null, listener: Listener | null) => void;
 
@@ -128,7 +128,7 @@ export class NodeNetwork implements Network {
     const localHost =
       'host' in wanted ? (this.names.book?.localHostFor(wanted.host, wanted.port) ?? null) : null;
     const address = localHost === null ? wanted : { ...wanted, host: localHost };
-    const lookUp = new SocketLookUp(this.names, options.sourceAddress);
+    const lookUp = new SocketDnsLookup(this.names, options.sourceAddress);
     if (options.tls !== undefined) {
       return openTlsConnection(address, options, options.tls, handler, this.readBuffer(), lookUp);
     }

@@ -16,11 +16,11 @@ import type {
   Watchdog,
   WatchdogOptions,
 } from '../platform.js';
-import { optimizeEarly } from './compiler-tiers.js';
+import { optimizeEarly } from './jit-tuning.js';
 import { blockingSleep } from './blocking-sleep.js';
 import { cgroupCpuQuotaCores } from './cgroup.js';
 import { soon } from './event-loop.js';
-import { startedProgram, type StartedProgram } from './script-program.js';
+import { startedProgram, type StartedProgram } from './node-script-launcher.js';
 import { isRunning, watchScriptRunner } from './package-manager-watch.js';
 import { ThreadWatchdog } from './watchdog.js';
 

@@ -19,7 +19,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { bytesFor } from '../replacement-content.js';
+import { bytesFor } from '../file-replacement-content.js';
 import type { NewContent } from '../platform.js';
 import { soon } from './event-loop.js';
 import { idOfOpenFile } from './file-identity.js';

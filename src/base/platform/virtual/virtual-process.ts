@@ -4,7 +4,7 @@
  * Its code runs in events. Events wait while the process is paused or busy, and are dropped when it is dead. The tasks
  * of a kernel (accepting connections, receiving bytes) continue while it is paused.
  */
-import type { Knobs } from '../knobs.js';
+import type { Knobs } from '../tuning-constants.js';
 import type {
   Clock,
   Disk,

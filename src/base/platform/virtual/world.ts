@@ -7,7 +7,7 @@
  * the world from outside with {@link VirtualWorld.advance}, {@link VirtualWorld.runUntil}, and the faults of processes,
  * hosts, `network` and disks.
  */
-import { DEFAULT_KNOBS, type Knobs } from '../knobs.js';
+import { DEFAULT_KNOBS, type Knobs } from '../tuning-constants.js';
 import type { FileSystem } from './disk/file-system.js';
 import type { Duration } from './duration.js';
 import { EventQueue, Phase, type ScheduledEvent } from './event-queue.js';

@@ -64,7 +64,7 @@ export function encodeNamed(start: Int, end: Int): Int {
   return endListpack(to, count);
 }
 
-/** Makes a run (data/value-types/list/runs.ts) of some elements, and sets {@link Word.ListpackBytes}. */
+/** Makes a run (data/value-types/list/element-sequences.ts) of some elements, and sets {@link Word.ListpackBytes}. */
 export function packRun(first: Int, count: Int): Int {
   let to = PACKED;
   let listpackBytes = 0;

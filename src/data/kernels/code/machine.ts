@@ -6,7 +6,7 @@ import {
   integerLength,
   writeDouble,
   writeInteger,
-} from '../../../base/resp/number-bytes.js';
+} from '../../../base/resp/in-buffer-numbers.js';
 import { parseInt64 } from '../../../base/resp/numbers.js';
 import { WORKSPACE_BYTES } from './areas.js';
 

@@ -1,5 +1,5 @@
 /**
- * As collections.ts, for the fields and entries of a stream's node. data/value-types/stream/encode.ts describes its listpack, and
+ * As collections.ts, for the fields and entries of a stream's node. data/value-types/stream/rdb-encode.ts describes its listpack, and
  * data/value-types/stream/entries/layout.ts its packed form. Both kernels decline wide ids.
  */
 import { DECLINED, PACKED, Word } from './areas.js';

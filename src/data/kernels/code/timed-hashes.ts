@@ -1,4 +1,4 @@
-/** As collections.ts, for hashes whose fields expire. data/value-types/hash/packed-times.ts describes their packed form. */
+/** As collections.ts, for hashes whose fields expire. data/value-types/hash/packed-expire-times.ts describes their packed form. */
 import { DECLINED, PACKED, Word } from './areas.js';
 import {
   contentOf,

@@ -3,7 +3,7 @@
  *
  * A frozen list shares the chunks. A chunk is copied before its first change after that.
  */
-import { allocateBlock, freeBlock, freeSharedBlock, relocateBlock, wordsOf } from './blocks.js';
+import { allocateBlock, freeBlock, freeSharedBlock, relocateBlock, wordsOf } from './block-allocator.js';
 
 const CHUNK_BITS = 12;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;

@@ -5,9 +5,9 @@
  * Sixteen neighbours form a group, which has a time that may be too early but is never later than any of their expire times.
  * Active expiry reads only the groups whose time has come. That costs half a byte for each key, and one comparison for each write.
  */
-import { MinTimeTree } from './min-time-tree.js';
-import type { Records } from './records.js';
-import { NEVER } from './time-queue.js';
+import { EarliestExpiryTree } from './earliest-expiry-tree.js';
+import type { KeyRecords } from './key-records.js';
+import { NEVER } from './expiry-queue.js';
 
 const BLOCK_BITS = 12;
 const BLOCK_RECORDS = 1 << BLOCK_BITS;
@@ -20,10 +20,10 @@ export class ExpiringRecords {
   /** The addresses are stored in blocks, so that growth never copies a large array. */
   private readonly blocks: Int32Array[] = [];
   /** The times of the groups; null until the first block is created. */
-  private groups: MinTimeTree | null = null;
+  private groups: EarliestExpiryTree | null = null;
   private groupBytes = 0;
 
-  constructor(private readonly records: Records) {}
+  constructor(private readonly records: KeyRecords) {}
 
   get sizeBytes(): number {
     return this.blocks.length * BLOCK_RECORDS * 4 + this.groupBytes;
@@ -38,7 +38,7 @@ export class ExpiringRecords {
     const position = this.size++;
     if (position >>> BLOCK_BITS === this.blocks.length) {
       this.blocks.push(new Int32Array(BLOCK_RECORDS));
-      this.groups ??= new MinTimeTree();
+      this.groups ??= new EarliestExpiryTree();
       this.groups.extendTo(this.lastGroup);
       this.groupBytes = this.groups.sizeBytes;
     }
@@ -64,7 +64,7 @@ export class ExpiringRecords {
 
   remove(address: number): void {
     const { records } = this;
-    const groups = this.groups as MinTimeTree;
+    const groups = this.groups as EarliestExpiryTree;
     const position = records.expiryPosition(address);
     const last = --this.size;
     if (position !== last) {

@@ -13,8 +13,8 @@
 
 import type { Randomness } from '../../../base/platform/platform.js';
 import { NO_BYTES } from '../../../base/resp/buffer-operations.js';
-import { allocateBlock, freeBlock, relocateBlock, wordsOf } from './blocks.js';
-import { keepRead } from './prefetchable.js';
+import { allocateBlock, freeBlock, relocateBlock, wordsOf } from './block-allocator.js';
+import { keepRead } from './cpu-cache-prefetch.js';
 
 /** The number of slots in a new index. It doubles up to {@link SEGMENT_SLOTS}; then the segment splits. */
 const FIRST_SLOT_BITS = 4;

@@ -7,40 +7,40 @@
 import type { Randomness } from '../../../base/platform/platform.js';
 import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { HAS_EXTENSION, type TypeCode } from '../value.js';
-import { blockCounts } from './blocks.js';
-import { CheckedRecords } from './checked-records.js';
+import { blockCounts } from './block-allocator.js';
+import { MemoryCheckedRecords } from './memory-checked-records.js';
 import { storeChecks } from './memory-checks.js';
 import { ExpiringRecords } from './expiring-records.js';
-import { ExtendedKeys } from './extended-keys.js';
+import { RdbExtensionKeys } from './rdb-extension-keys.js';
 import { HashIndex } from './hash-index.js';
 import { hashBytes, type HashSeed } from './key-hash.js';
 import { LargeValueTable } from './large-value-table.js';
-import type { Prefetchable } from './prefetchable.js';
-import { Marks, Records, Shift, Word } from './records.js';
-import { SlotLists } from './slot-lists.js';
+import type { Prefetchable } from './cpu-cache-prefetch.js';
+import { Marks, KeyRecords, Shift, Word } from './key-records.js';
+import { SlotKeyLists } from './slot-key-lists.js';
 
 /** Copying the bytes of a page takes about as long as moving this many records. */
 const RECORD_MOVES_PER_PAGE_COPY = 100;
 
 export class KeyTable implements Prefetchable {
-  readonly records: Records;
+  readonly records: KeyRecords;
   readonly largeValues = new LargeValueTable();
   /** The keys by hash slot; null outside of cluster mode. */
-  readonly slots: SlotLists | null;
+  readonly slots: SlotKeyLists | null;
   readonly index = new HashIndex();
   readonly expiring: ExpiringRecords;
   size = 0;
   /** Changes whenever a record moves. */
   moves = 0;
-  private readonly extended: (ExtendedKeys | undefined)[] = [];
+  private readonly extended: (RdbExtensionKeys | undefined)[] = [];
 
   constructor(
     private readonly hashSeed: HashSeed,
     hasSlots: boolean,
   ) {
-    this.records = storeChecks.areOn ? new CheckedRecords(hasSlots) : new Records(hasSlots);
+    this.records = storeChecks.areOn ? new MemoryCheckedRecords(hasSlots) : new KeyRecords(hasSlots);
     this.expiring = new ExpiringRecords(this.records);
-    this.slots = hasSlots ? new SlotLists(this.records) : null;
+    this.slots = hasSlots ? new SlotKeyLists(this.records) : null;
   }
 
   get contentBytes(): number {
@@ -55,8 +55,8 @@ export class KeyTable implements Prefetchable {
   }
 
   /** The keys of a type whose values have an extension. */
-  extendedKeys(type: TypeCode): ExtendedKeys {
-    return (this.extended[type] ??= new ExtendedKeys(this));
+  extendedKeys(type: TypeCode): RdbExtensionKeys {
+    return (this.extended[type] ??= new RdbExtensionKeys(this));
   }
 
   countExtended(type: TypeCode): number {

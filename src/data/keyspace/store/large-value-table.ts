@@ -2,7 +2,7 @@
  * The large values of a table, to which records refer by number, and their memory. A value is opened when it may change.
  * Its size is read again only when the total is needed.
  */
-import { blockCounts, freeValue } from './blocks.js';
+import { blockCounts, freeValue } from './block-allocator.js';
 import type { LargeValue } from './large-value.js';
 
 /** The values are stored in chunks, because the growth of one array with millions of elements would stall the server. */

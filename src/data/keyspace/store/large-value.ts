@@ -1,5 +1,5 @@
-/** The large form of a value: an object outside of the key's record, with its bytes in blocks (blocks.ts). */
-import type { Prefetchable } from './prefetchable.js';
+/** The large form of a value: an object outside of the key's record, with its bytes in blocks (block-allocator.ts). */
+import type { Prefetchable } from './cpu-cache-prefetch.js';
 
 export abstract class LargeValue {
   /** Bookkeeping for large-value-table.ts: the size that a table's total currently includes, and the table that must recount the value. */

@@ -10,7 +10,7 @@
  */
 import { NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { roundedSize } from './block-sizes.js';
-import { allocateBlock, freeBlock, relocateBlock, wordsOf } from './blocks.js';
+import { allocateBlock, freeBlock, relocateBlock, wordsOf } from './block-allocator.js';
 import { SizeLimitError } from './size-limit.js';
 
 /** The number of address bits inside a chunk and inside a page. */

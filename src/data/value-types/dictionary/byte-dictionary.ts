@@ -14,8 +14,8 @@ import { AddressList } from '../../keyspace/store/address-list.js';
 import { HashIndex } from '../../keyspace/store/hash-index.js';
 import { hashBytes, type HashSeed } from '../../keyspace/store/key-hash.js';
 import { LargeValue } from '../../keyspace/store/large-value.js';
-import type { Prefetchable } from '../../keyspace/store/prefetchable.js';
-import type { TimeQueue } from '../../keyspace/store/time-queue.js';
+import type { Prefetchable } from '../../keyspace/store/cpu-cache-prefetch.js';
+import type { ExpiryQueue } from '../../keyspace/store/expiry-queue.js';
 import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { EntrySegments, segmentOf } from './entry-segments.js';
 
@@ -41,7 +41,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   /** The references in this index are addresses plus one, because 0 is a valid address. */
   private readonly index = new HashIndex();
   /** The expire times by position, once an entry has had one. */
-  times: TimeQueue | null = null;
+  times: ExpiryQueue | null = null;
   /** The hashes of the last entries of {@link load}, which the index lacks. */
   private loadedHashes: Int32Array | null = null;
   private unindexed = 0;

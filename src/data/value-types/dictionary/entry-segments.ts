@@ -15,11 +15,11 @@ import {
   freeSharedBlock,
   relocateBlock,
   wordsOf,
-} from '../../keyspace/store/blocks.js';
+} from '../../keyspace/store/block-allocator.js';
 import { SizeLimitError } from '../../keyspace/store/size-limit.js';
 import { copyBytes, equalBytes, NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
-import { touchWords } from '../../keyspace/store/prefetchable.js';
+import { touchWords } from '../../keyspace/store/cpu-cache-prefetch.js';
 
 /** An address is the number of a segment, and in the lower bits the word inside it. */
 const SEGMENT_BITS = 14;

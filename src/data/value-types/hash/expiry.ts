@@ -5,7 +5,7 @@
 import { MOVE_WAIT_MS, type Database } from '../../keyspace/database.js';
 import { Entry } from '../../keyspace/entry.js';
 import { keyEvent } from '../../keyspace/key-events.js';
-import { NEVER } from '../../keyspace/store/time-queue.js';
+import { NEVER } from '../../keyspace/store/expiry-queue.js';
 import { TypeCode } from '../../keyspace/value.js';
 import type { Request } from '../../../base/resp/request.js';
 import { handleOf } from '../value-type.js';

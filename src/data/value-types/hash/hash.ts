@@ -6,7 +6,7 @@
  *
  * A field that has expired stays until expiry.ts deletes it. Only {@link Hash.find} hides it.
  */
-import { NEVER, TimeQueue } from '../../keyspace/store/time-queue.js';
+import { NEVER, ExpiryQueue } from '../../keyspace/store/expiry-queue.js';
 import { HAS_EXTENSION, type Value } from '../../keyspace/value.js';
 import type { ByteRange } from '../../../base/resp/byte-range.js';
 import { copyBytes, NO_BYTES } from '../../../base/resp/buffer-operations.js';
@@ -29,7 +29,7 @@ import {
   TIME_BYTES,
   timedEnd,
   writeTimeBefore,
-} from './packed-times.js';
+} from './packed-expire-times.js';
 
 /** The variant of a hash that is a hash table in Redis. */
 export const IS_TABLE = 1;
@@ -237,7 +237,7 @@ export class Hash {
       if (!this.hasTimes) value.setVariant(value.variant | HAD_TIMES | HAS_EXTENSION);
     }
     if (dictionary === null) return setPackedTime(value, this.cursor, atMs, isLoaded);
-    (dictionary.times ??= new TimeQueue()).set(this.cursor, atMs);
+    (dictionary.times ??= new ExpiryQueue()).set(this.cursor, atMs);
     this.recordLastTime();
   }
 
@@ -262,7 +262,7 @@ export class Hash {
     return this.value.large as ByteDictionary | null;
   }
 
-  private get times(): TimeQueue | null {
+  private get times(): ExpiryQueue | null {
     return this.dictionary?.times ?? null;
   }
 
@@ -319,7 +319,7 @@ export class Hash {
         this.valueStart,
         this.valueEnd,
       );
-      if (expiresAtMs !== NEVER) (dictionary.times ??= new TimeQueue()).set(position, expiresAtMs);
+      if (expiresAtMs !== NEVER) (dictionary.times ??= new ExpiryQueue()).set(position, expiresAtMs);
     }
     this.value.setLarge(dictionary);
   }

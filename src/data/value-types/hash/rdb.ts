@@ -1,6 +1,6 @@
 /** Hashes in snapshots. Redis and Valkey each have their own types for a hash with expire times. */
 import { kernels, staged } from '../../kernels/workspace.js';
-import { NEVER } from '../../keyspace/store/time-queue.js';
+import { NEVER } from '../../keyspace/store/expiry-queue.js';
 import { HAS_EXTENSION, type Value } from '../../keyspace/value.js';
 import { readListpack, readZiplist, readZipmap } from '../../rdb/compact-encodings.js';
 import type { PackedElement } from '../../rdb/compact-elements.js';
@@ -17,10 +17,10 @@ import {
   limitForKernel,
   listElements,
   type CompactReader,
-} from '../loading.js';
+} from '../rdb-collection-loading.js';
 import { NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { HAD_TIMES, Hash, IS_TABLE, MAX_EXPIRE_TIME_MS } from './hash.js';
-import { templateLoaders } from './template-loaders.js';
+import { templateLoaders } from './rdb-template-loaders.js';
 
 /** Valkey's time for a field that has none. Redis writes 0. */
 const VALKEY_NEVER = -1;

@@ -1,5 +1,5 @@
 /** The type descriptor of hashes. */
-import { NEVER } from '../../keyspace/store/time-queue.js';
+import { NEVER } from '../../keyspace/store/expiry-queue.js';
 import { HAS_EXTENSION, TypeCode, type Value } from '../../keyspace/value.js';
 import { inGroups, type ValueType } from '../value-type.js';
 import { HAD_TIMES, Hash, IS_TABLE } from './hash.js';

@@ -10,7 +10,7 @@ import { LargeValue } from '../../keyspace/store/large-value.js';
 import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { elementEnd, elementStart } from '../packed-elements.js';
 import { ListNode } from './list-node.js';
-import { after, before, framedBytes, removeFromRun, trimRun } from './runs.js';
+import { after, before, framedBytes, removeFromRun, trimRun } from './element-sequences.js';
 
 /** The size of a list's objects on V8's heap. */
 const HEAP_OVERHEAD_BYTES = 256;

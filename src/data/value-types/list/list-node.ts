@@ -5,10 +5,10 @@ import {
   freeBlock,
   freeSharedBlock,
   relocateBlock,
-} from '../../keyspace/store/blocks.js';
+} from '../../keyspace/store/block-allocator.js';
 import { packedSizeOfBytes } from '../../rdb/listpack-size.js';
 import { copyBytes } from '../../../base/resp/buffer-operations.js';
-import { listpackBytesIn, putElement, type Run } from './runs.js';
+import { listpackBytesIn, putElement, type Run } from './element-sequences.js';
 
 /** The size of the node's object on V8's heap, and of its slot in the list. */
 const HEAP_OVERHEAD_BYTES = 112;

@@ -1,5 +1,5 @@
 /**
- * The handle of a list. The packed form is one run (runs.ts), and the large form has many. A list that has become short is
+ * The handle of a list. The packed form is one run (element-sequences.ts), and the large form has many. A list that has become short is
  * packed again. The encoding follows the rules of Redis 7.2, independent of the form.
  *
  * {@link List.seek}, {@link List.next} and {@link List.previous} choose the current element. It is valid until the next change.
@@ -13,7 +13,7 @@ import {
   NO_BYTES,
   viewOf,
 } from '../../../base/resp/buffer-operations.js';
-import { writeHeader } from '../../../base/resp/number-bytes.js';
+import { writeHeader } from '../../../base/resp/in-buffer-numbers.js';
 import type { OutputBuffer } from '../../../base/resp/output-buffer.js';
 import { elementEnd, elementStart } from '../packed-elements.js';
 import { LargeList } from './large-list.js';
@@ -27,7 +27,7 @@ import {
   removeFromRun,
   trimRun,
   type Run,
-} from './runs.js';
+} from './element-sequences.js';
 
 /** The variant of a list that is a quicklist in Redis. */
 export const IS_QUICKLIST = 1;

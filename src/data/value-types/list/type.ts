@@ -15,7 +15,7 @@ import {
 } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { counted, fillPacked, listElements } from '../loading.js';
+import { counted, fillPacked, listElements } from '../rdb-collection-loading.js';
 import { inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { USUAL_NODE_ELEMENTS, type LargeList } from './large-list.js';
 import {

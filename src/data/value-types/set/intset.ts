@@ -4,7 +4,7 @@
  */
 import type { Value } from '../../keyspace/value.js';
 import { viewOf } from '../../../base/resp/buffer-operations.js';
-import { integerIn, MAX_INTEGER_LENGTH } from '../../../base/resp/number-bytes.js';
+import { integerIn, MAX_INTEGER_LENGTH } from '../../../base/resp/in-buffer-numbers.js';
 import { parseInt64, SAFE_DIGITS } from '../../../base/resp/numbers.js';
 import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 

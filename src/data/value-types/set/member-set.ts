@@ -6,7 +6,7 @@
  */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { NO_BYTES, withView, writeLatin1 } from '../../../base/resp/buffer-operations.js';
-import { integerLength, MAX_INTEGER_LENGTH, writeInteger } from '../../../base/resp/number-bytes.js';
+import { integerLength, MAX_INTEGER_LENGTH, writeInteger } from '../../../base/resp/in-buffer-numbers.js';
 import { ByteDictionary, isCopyCheaper, NO_ENTRY } from '../dictionary/byte-dictionary.js';
 import { elementEnd, elementStart, isElement, packedElementBytes, writeElement } from '../packed-elements.js';
 import { findInteger, insertInteger, integerAt, parseMember, removeInteger, type Integer } from './intset.js';

@@ -17,7 +17,7 @@ import {
   limitForKernel,
   listElements,
   type CompactReader,
-} from '../loading.js';
+} from '../rdb-collection-loading.js';
 import { writeElement } from '../packed-elements.js';
 import { inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { parseMember, widthOf } from './intset.js';

@@ -1,5 +1,5 @@
 /**
- * The handle of a sorted set. The packed form has alternating members and scores, in sorted order. The large form is {@link ScoredMembers}.
+ * The handle of a sorted set. The packed form has alternating members and scores, in sorted order. The large form is {@link LargeSortedSet}.
  * As in Redis, a sorted set never converts back to the packed form.
  *
  * Every range is an interval of ranks, which {@link SortedSet.countBefore} gives. {@link SortedSet.find} and the `seek` methods choose the
@@ -9,9 +9,9 @@ import { TypeCode, type Value } from '../../keyspace/value.js';
 import { NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { isCopyCheaper, NO_ENTRY, type ByteDictionary } from '../dictionary/byte-dictionary.js';
 import { elementEnd, elementStart, findPair, packedElementBytes, writeElement } from '../packed-elements.js';
-import { searched, type Boundary } from './boundary.js';
+import { searched, type Boundary } from './range-boundary.js';
 import { packedScoreBytes, scoreAt, writeScore } from './packed-scores.js';
-import { ScoredMembers } from './scored-members.js';
+import { LargeSortedSet } from './large-sorted-set.js';
 
 /** The variant of a sorted set that is a skip list in Redis. */
 export const IS_SKIP_LIST = 1;
@@ -105,7 +105,7 @@ export class SortedSet {
 
   /** Goes to a member of the large form by its position in the dictionary, which does not depend on the scores. */
   seekEntry(position: number): void {
-    const large = this.large as ScoredMembers;
+    const large = this.large as LargeSortedSet;
     const address = large.dictionary.at(position);
     this.selectEntry(large, address);
     this.score = large.scoreOf(address);
@@ -165,7 +165,7 @@ export class SortedSet {
     if (count > MAX_PACKED_MEMBERS) this.convertToLarge();
   }
 
-  /** Adds a member of a snapshot. See {@link ScoredMembers.load}. */
+  /** Adds a member of a snapshot. See {@link LargeSortedSet.load}. */
   load(member: Buffer, start: number, end: number, score: number): boolean {
     const { large } = this;
     if (large !== null) {
@@ -212,8 +212,8 @@ export class SortedSet {
     else large.remove(rank, count);
   }
 
-  get large(): ScoredMembers | null {
-    return this.value.large as ScoredMembers | null;
+  get large(): LargeSortedSet | null {
+    return this.value.large as LargeSortedSet | null;
   }
 
   /** A listpack stores a whole number as an integer, which has no negative zero. */
@@ -262,8 +262,8 @@ export class SortedSet {
     writeScore(value.bytes, writeElement(value.bytes, at, member, start, end), score);
   }
 
-  private convertToLarge(): ScoredMembers {
-    const large = new ScoredMembers(this.value.limits.hashSeed);
+  private convertToLarge(): LargeSortedSet {
+    const large = new LargeSortedSet(this.value.limits.hashSeed);
     this.rewind();
     for (let rank = 0; rank < this.size; rank++) {
       this.seek(rank);
@@ -273,7 +273,7 @@ export class SortedSet {
     return large;
   }
 
-  private selectEntry({ dictionary: { entries } }: ScoredMembers, address: number): void {
+  private selectEntry({ dictionary: { entries } }: LargeSortedSet, address: number): void {
     this.bytes = entries.bytesOf(address);
     this.start = entries.keyStart(address);
     this.end = this.start + entries.keyLength(address);

@@ -9,9 +9,9 @@ import type { RdbInput } from '../../rdb/input.js';
 import { isBorderLength, MIN_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { doubleIn } from '../../../base/resp/number-bytes.js';
+import { doubleIn } from '../../../base/resp/in-buffer-numbers.js';
 import { formatDouble, parseDouble } from '../../../base/resp/numbers.js';
-import { compact, distinct, fillPacked, limitForKernel, listElements } from '../loading.js';
+import { compact, distinct, fillPacked, limitForKernel, listElements } from '../rdb-collection-loading.js';
 import { handleOf, inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { IS_SKIP_LIST, MAX_PACKED_ZSET_BYTES, MAX_PACKED_MEMBERS, SortedSet } from './sorted-set.js';
 

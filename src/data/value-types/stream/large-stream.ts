@@ -1,9 +1,9 @@
 /** The large form of a stream: one with several chunks of entries, with groups or with idempotent producers. */
 import { LargeValue } from '../../keyspace/store/large-value.js';
 import type { DetachedValue } from '../../keyspace/value.js';
-import { NamedItems } from './named-items.js';
+import { NameIndex } from './name-index.js';
 import type { Group } from './groups/group.js';
-import type { Producers } from './producers.js';
+import type { IdempotentProducers } from './idempotent-producers.js';
 import { StreamId } from './stream-id.js';
 
 /** The size of the objects of a stream and of a chunk on V8's heap. */
@@ -24,8 +24,8 @@ export class LargeStream extends LargeValue implements Totals {
   entriesAdded = 0;
   readonly lastId = new StreamId();
   readonly maxDeletedId = new StreamId();
-  readonly groups = new NamedItems<Group>();
-  producers: Producers | null = null;
+  readonly groups = new NameIndex<Group>();
+  producers: IdempotentProducers | null = null;
 
   /** @param chunks at least one. Only the chunk of an empty stream has no entries. */
   constructor(readonly chunks: DetachedValue[]) {

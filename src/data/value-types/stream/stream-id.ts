@@ -4,7 +4,7 @@
  */
 import type { ByteRange } from '../../../base/resp/byte-range.js';
 import { allocateBytes, viewOf, writeLatin1 } from '../../../base/resp/buffer-operations.js';
-import { integerLength, MAX_INTEGER_LENGTH, writeInteger } from '../../../base/resp/number-bytes.js';
+import { integerLength, MAX_INTEGER_LENGTH, writeInteger } from '../../../base/resp/in-buffer-numbers.js';
 import { SAFE_DIGITS } from '../../../base/resp/numbers.js';
 
 /** An unsigned 64-bit integer: a number while it is a safe integer. */

@@ -10,7 +10,7 @@ import { LISTPACK_OVERHEAD_BYTES, packedIntegerSize, packedSizeOfBytes } from '.
 import { copyBytes, viewOf } from '../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../base/resp/request.js';
 import { packedElementBytes, writeElement } from '../packed-elements.js';
-import { NamedItems } from './named-items.js';
+import { NameIndex } from './name-index.js';
 import { EntryCursor } from './entries/cursor.js';
 import {
   addToWord,
@@ -25,7 +25,7 @@ import {
 } from './entries/layout.js';
 import { Group } from './groups/group.js';
 import { LargeStream } from './large-stream.js';
-import { Producers } from './producers.js';
+import { IdempotentProducers } from './idempotent-producers.js';
 import { MIN_ID, StreamId } from './stream-id.js';
 
 /** Redis allows no listpack above 1 GiB. */
@@ -33,7 +33,7 @@ export const MAX_NODE_BYTES = 1 << 30;
 /** A chunk of this size gets no more nodes. A deletion moves the bytes after it in its chunk. */
 const FULL_CHUNK_BYTES = 12 * 1024;
 
-const NO_GROUPS = new NamedItems<Group>();
+const NO_GROUPS = new NameIndex<Group>();
 const newEntry = new NewEntry();
 
 export class Stream {
@@ -82,12 +82,12 @@ export class Stream {
       : large.entriesAdded;
   }
 
-  get groups(): NamedItems<Group> {
+  get groups(): NameIndex<Group> {
     return this.large?.groups ?? NO_GROUPS;
   }
 
   /** Null if the stream has never had an idempotent producer or limits for them. */
-  get producers(): Producers | null {
+  get producers(): IdempotentProducers | null {
     return this.large?.producers ?? null;
   }
 
@@ -228,9 +228,9 @@ export class Stream {
   }
 
   /** As {@link producers}, for a change. */
-  openProducers(): Producers {
+  openProducers(): IdempotentProducers {
     const large = this.enlarged();
-    return (large.producers ??= new Producers(large, this.value.limits));
+    return (large.producers ??= new IdempotentProducers(large, this.value.limits));
   }
 
   private get large(): LargeStream | null {

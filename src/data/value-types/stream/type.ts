@@ -3,13 +3,13 @@ import { TypeCode, type Value } from '../../keyspace/value.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import { isBorderLength, MIN_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import { inGroups, type ValueType } from '../value-type.js';
-import { exactCounter } from './counter.js';
-import { encode, rdbType } from './encode.js';
+import { exactCounter } from './counter-precision.js';
+import { encode, rdbType } from './rdb-encode.js';
 import type { EntryCursor } from './entries/cursor.js';
 import { DeletedPendingIds } from './groups/deleted-pending-ids.js';
 import type { Group } from './groups/group.js';
-import { load } from './load.js';
-import type { Producers } from './producers.js';
+import { load } from './rdb-load.js';
+import type { IdempotentProducers } from './idempotent-producers.js';
 import { MIN_ID, StreamId } from './stream-id.js';
 import { Stream } from './stream.js';
 
@@ -147,7 +147,7 @@ function* groupCommands(
   }
 }
 
-function* producerCommands(key: string, producers: Producers): Iterable<string[]> {
+function* producerCommands(key: string, producers: IdempotentProducers): Iterable<string[]> {
   yield [
     'XCFGSET',
     key,

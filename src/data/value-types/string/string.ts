@@ -1,5 +1,5 @@
 /** The string type, which bitmaps and HyperLogLogs use too. The value's bytes are the string; an integer is its digits. */
-import { MAX_INLINE_BYTES } from '../../keyspace/store/records.js';
+import { MAX_INLINE_BYTES } from '../../keyspace/store/key-records.js';
 import type { Value } from '../../keyspace/value.js';
 import { copyBytes, writeLatin1 } from '../../../base/resp/buffer-operations.js';
 import {
@@ -7,7 +7,7 @@ import {
   integerLength,
   MAX_INTEGER_LENGTH,
   writeInteger,
-} from '../../../base/resp/number-bytes.js';
+} from '../../../base/resp/in-buffer-numbers.js';
 import { parseInt64 } from '../../../base/resp/numbers.js';
 import type { ReplySink } from '../../../base/resp/reply-sink.js';
 import { sliceBytes } from '../../../base/resp/bytes-to-string.js';

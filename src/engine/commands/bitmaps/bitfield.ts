@@ -1,6 +1,6 @@
 /** BITFIELD: integers of up to 64 bits at any offset of a string. One pass checks the arguments, and a second one executes them. */
 import type { Value } from '../../../data/keyspace/value.js';
-import { integerIn } from '../../../base/resp/number-bytes.js';
+import { integerIn } from '../../../base/resp/in-buffer-numbers.js';
 import type { ReplySink } from '../../../base/resp/reply-sink.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
@@ -10,7 +10,7 @@ import { STRING } from '../../../data/value-types/string/type.js';
 import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { asType } from '../lookups.js';
+import { asType } from '../typed-key-lookup.js';
 import { mayGrow } from '../memory-check.js';
 import { bitOffsetAt, byteOf, readBits, SETBIT, writeBits } from './offsets.js';
 

@@ -11,7 +11,7 @@ import { StringVariant } from '../../../data/value-types/string/string.js';
 import { STRING } from '../../../data/value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { readAs } from '../lookups.js';
+import { readAs } from '../typed-key-lookup.js';
 import { mayAllocate } from '../memory-check.js';
 import { PIECE_BYTES } from './offsets.js';
 

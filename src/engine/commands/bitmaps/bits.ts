@@ -11,7 +11,7 @@ import { STRING } from '../../../data/value-types/string/type.js';
 import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { asType, readAs } from '../lookups.js';
+import { asType, readAs } from '../typed-key-lookup.js';
 import { mayGrow } from '../memory-check.js';
 import { bitOffsetAt, byteOf, PIECE_BYTES, readBits, SETBIT, writeBits } from './offsets.js';
 

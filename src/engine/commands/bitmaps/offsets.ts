@@ -1,7 +1,7 @@
 /** Bit offsets in arguments, and the bits at an offset. Offsets go beyond 2^32, so their byte cannot be found with a shift. */
 import { keyEvent } from '../../../data/keyspace/key-events.js';
 import type { Value } from '../../../data/keyspace/value.js';
-import { integerIn } from '../../../base/resp/number-bytes.js';
+import { integerIn } from '../../../base/resp/in-buffer-numbers.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { maxValueBytes } from '../value-length.js';

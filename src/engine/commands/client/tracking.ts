@@ -2,7 +2,7 @@
 import { compareBytes, isWord } from '../../../base/resp/ascii.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import type { TrackingMode, TrackingState } from '../../server/keys/tracking.js';
+import type { TrackingMode, TrackingState } from '../../server/keys/client-side-caching.js';
 import { integerArgument } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 

@@ -17,7 +17,7 @@ import { integerArgument } from '../arguments.js';
 import { DATABASE_OUT_OF_RANGE, NO_SUCH_KEY } from '../error-texts.js';
 import { writeHelp } from '../help.js';
 import { subcommandError } from '../subcommand-error.js';
-import { addressOfValue } from './address.js';
+import { addressOfValue } from './value-address.js';
 import { digestOfDatabases, digestOfEntry } from './digest.js';
 import { EXAMPLE_TYPES, writeExample } from './protocol.js';
 

@@ -2,7 +2,7 @@
 import { databaseCommands } from './databases.js';
 import { expiryCommands } from './expiry.js';
 import { keyCommands } from './keys.js';
-import { listingCommands } from './listing.js';
+import { listingCommands } from './keys-and-scan.js';
 import { objectCommand } from './object.js';
 import { sortCommands } from './sort.js';
 

@@ -13,7 +13,7 @@ import { POSITION_COUNT, walkSlot } from '../../../data/keyspace/slot-scan.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import type { SlotRules, SlotState } from '../../server/dispatch/slot-rules.js';
+import type { SlotRules, SlotState } from '../../server/dispatch/cluster-slot-rules.js';
 
 const HALF_TAG_COUNT = 2 ** 11;
 const TAG_COUNT = HALF_TAG_COUNT ** 2;

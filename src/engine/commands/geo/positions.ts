@@ -1,6 +1,6 @@
 /** GEOADD, GEOPOS, GEOHASH and GEODIST. */
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { writeFixedPoint } from '../../../base/resp/number-bytes.js';
+import { writeFixedPoint } from '../../../base/resp/in-buffer-numbers.js';
 import type { ReplySink } from '../../../base/resp/reply-sink.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
@@ -8,8 +8,8 @@ import { keyAt, type CommandHandler } from '../../server/dispatch/command.js';
 import { SORTED_SET } from '../../../data/value-types/sorted-set/type.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { readAs } from '../lookups.js';
-import { addMembers, addOptionAt, CH, NX, XX } from '../sorted-sets/adding.js';
+import { readAs } from '../typed-key-lookup.js';
+import { addMembers, addOptionAt, CH, NX, XX } from '../sorted-sets/add-members.js';
 import { findMember } from '../sorted-sets/members.js';
 import { positionAt, unitAt } from './arguments.js';
 import {

@@ -1,5 +1,5 @@
 /** Finds the members of a sorted set that lie in an area on the map. */
-import { searched } from '../../../data/value-types/sorted-set/boundary.js';
+import { searched } from '../../../data/value-types/sorted-set/range-boundary.js';
 import type { SortedSet } from '../../../data/value-types/sorted-set/sorted-set.js';
 import type { ScoredList } from '../sorted-sets/scored-list.js';
 import { Polygon, type Area } from './areas.js';

@@ -7,8 +7,8 @@ import { expireEarliest, readerMayExpire } from '../../../data/value-types/hash/
 import type { Hash } from '../../../data/value-types/hash/hash.js';
 import { HASH } from '../../../data/value-types/hash/type.js';
 import { commandsWith } from '../declaration.js';
-import { readAs } from '../lookups.js';
-import { distinctPositions, pickRandom } from '../random-picks.js';
+import { readAs } from '../typed-key-lookup.js';
+import { distinctPositions, pickRandom } from '../random-sampling.js';
 import { cursorAt, isMatch, scanCollection, type ScanOptions } from '../scanning.js';
 
 /** HRANDFIELD deletes at most this many expired fields, and leaves the rest to active expiry. */

@@ -4,7 +4,7 @@
  */
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { keyEvent } from '../../../data/keyspace/key-events.js';
-import { NEVER } from '../../../data/keyspace/store/time-queue.js';
+import { NEVER } from '../../../data/keyspace/store/expiry-queue.js';
 import type { CommandWriter } from '../../../base/resp/command-writer.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
@@ -13,8 +13,8 @@ import type { Hash } from '../../../data/value-types/hash/hash.js';
 import { HASH } from '../../../data/value-types/hash/type.js';
 import { commandsWith } from '../declaration.js';
 import { MS_FROM_NOW, SECONDS_FROM_NOW, UNIX_MS, UNIX_SECONDS, type ExpireForm } from '../expire-time.js';
-import { readAs, writeAs } from '../lookups.js';
-import { findField, HDEL, HSET, prepareFields, removeField, setField, writeValue } from './access.js';
+import { readAs, writeAs } from '../typed-key-lookup.js';
+import { findField, HDEL, HSET, prepareFields, removeField, setField, writeValue } from './field-access.js';
 import {
   has,
   onlyCondition,

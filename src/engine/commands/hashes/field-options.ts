@@ -2,7 +2,7 @@
  * The arguments of the commands that take `FIELDS numfields field...`. Options may stand before and after the fields, and the
  * errors are those of Redis. Valkey's additions are accepted too: XX together with GT or LT, and NX and XX for the key of HSETEX.
  */
-import { NEVER } from '../../../data/keyspace/store/time-queue.js';
+import { NEVER } from '../../../data/keyspace/store/expiry-queue.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { MAX_EXPIRE_TIME_MS } from '../../../data/value-types/hash/hash.js';

@@ -1,8 +1,8 @@
 /** Commands that set, read and remove single fields of hashes. */
 import { keyEvent } from '../../../data/keyspace/key-events.js';
-import { NEVER } from '../../../data/keyspace/store/time-queue.js';
+import { NEVER } from '../../../data/keyspace/store/expiry-queue.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { integerIn, MAX_INTEGER_LENGTH } from '../../../base/resp/number-bytes.js';
+import { integerIn, MAX_INTEGER_LENGTH } from '../../../base/resp/in-buffer-numbers.js';
 import { INT64_MAX, INT64_MIN, parseInt64 } from '../../../base/resp/numbers.js';
 import type { Request } from '../../../base/resp/request.js';
 import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
@@ -20,7 +20,7 @@ import {
   wrongArgumentCount,
 } from '../error-texts.js';
 import { addFloats, floatKind } from '../long-double.js';
-import { sizeOf, writeAs } from '../lookups.js';
+import { sizeOf, writeAs } from '../typed-key-lookup.js';
 import {
   findField,
   HDEL,
@@ -30,7 +30,7 @@ import {
   removeField,
   setField,
   writeValue,
-} from './access.js';
+} from './field-access.js';
 
 const HINCRBY = keyEvent('Hash', 'hincrby');
 const HINCRBYFLOAT = keyEvent('Hash', 'hincrbyfloat');

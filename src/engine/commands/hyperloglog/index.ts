@@ -9,7 +9,7 @@ import { keyAt, keyRange } from '../../server/dispatch/command.js';
 import { padTo } from '../../../data/value-types/string/string.js';
 import { STRING } from '../../../data/value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
-import { asType } from '../lookups.js';
+import { asType } from '../typed-key-lookup.js';
 import { mayGrow } from '../memory-check.js';
 import { raiseDense, registerAt } from './dense.js';
 import { hashElement } from './hash.js';

@@ -1,6 +1,6 @@
 /** INFO sections about the process and its connections: server, clients, cpu, modules, cluster. */
 import { displayPort } from '../../../base/config/client-port.js';
-import { supervisorOf } from '../../../base/config/supervisor.js';
+import { supervisorOf } from '../../../base/config/process-supervisor.js';
 import { VEDETTE_VERSION } from '../../../base/config/version.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import type { InfoSection, InfoWriter } from '../../server/info.js';

@@ -8,7 +8,7 @@ import { LIST } from '../../../data/value-types/list/type.js';
 import { integerAt, integerFrom } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { INDEX_OUT_OF_RANGE, NO_SUCH_KEY, SYNTAX_ERROR } from '../error-texts.js';
-import { readAs, sizeOf, writeAs } from '../lookups.js';
+import { readAs, sizeOf, writeAs } from '../typed-key-lookup.js';
 
 const LSET = keyEvent('List', 'lset');
 const LINSERT = keyEvent('List', 'linsert');

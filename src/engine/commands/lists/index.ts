@@ -1,6 +1,6 @@
 /** The list commands. */
 import { elementCommands } from './elements.js';
 import { pushPopCommands } from './push-pop.js';
-import { transferCommands } from './transfers.js';
+import { transferCommands } from './move-and-multi-pop.js';
 
 export const listCommands = [...pushPopCommands, ...elementCommands, ...transferCommands];

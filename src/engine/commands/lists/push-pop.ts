@@ -8,8 +8,8 @@ import { LIST } from '../../../data/value-types/list/type.js';
 import { countAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { wrongArgumentCount } from '../error-texts.js';
-import { writeAs } from '../lookups.js';
-import type { PopEnd } from '../multi-pops.js';
+import { writeAs } from '../typed-key-lookup.js';
+import type { PopEnd } from '../multi-key-pops.js';
 
 export interface ListEnd extends PopEnd<List> {
   readonly isHead: boolean;

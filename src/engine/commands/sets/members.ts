@@ -11,8 +11,8 @@ import { SET } from '../../../data/value-types/set/type.js';
 import { countAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { readAs, sizeOf, writeAs } from '../lookups.js';
-import { distinctPositions, pickRandom } from '../random-picks.js';
+import { readAs, sizeOf, writeAs } from '../typed-key-lookup.js';
+import { distinctPositions, pickRandom } from '../random-sampling.js';
 import { cursorAt, isMatch, scanCollection, type ScanOptions } from '../scanning.js';
 
 const SADD = keyEvent('Set', 'sadd');

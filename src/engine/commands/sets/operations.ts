@@ -10,7 +10,7 @@ import { SET } from '../../../data/value-types/set/type.js';
 import { integerFrom } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { readAs } from '../lookups.js';
+import { readAs } from '../typed-key-lookup.js';
 import { ELEMENT_OVERHEAD_BYTES, mayAllocate } from '../memory-check.js';
 import { storeResult } from '../store-result.js';
 import { writeMembersAt, writeSet } from './members.js';

@@ -10,10 +10,10 @@ import { SORTED_SET } from '../../../data/value-types/sorted-set/type.js';
 import { doubleAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR, wrongArgumentCount } from '../error-texts.js';
-import { readAs, sizeOf, writeAs } from '../lookups.js';
-import { pickRandom } from '../random-picks.js';
+import { readAs, sizeOf, writeAs } from '../typed-key-lookup.js';
+import { pickRandom } from '../random-sampling.js';
 import { cursorAt, isMatch, scanCollection, type Scannable, type ScanOptions } from '../scanning.js';
-import { addMembers, addOptionAt, GT, INCR, LT, NX, XX } from './adding.js';
+import { addMembers, addOptionAt, GT, INCR, LT, NX, XX } from './add-members.js';
 
 const ZREM = keyEvent('SortedSet', 'zrem');
 

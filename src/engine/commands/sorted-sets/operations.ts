@@ -18,8 +18,8 @@ import {
   unite,
   type Combination,
   type Operation,
-} from './combining.js';
-import { collect, layoutFor, writeRange } from './results.js';
+} from './union-inter-diff.js';
+import { collect, layoutFor, writeRange } from './result-output.js';
 import { collected } from './scored-list.js';
 
 const GROUP = {

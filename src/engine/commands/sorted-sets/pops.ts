@@ -8,9 +8,9 @@ import { SORTED_SET } from '../../../data/value-types/sorted-set/type.js';
 import { countAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { writeAs } from '../lookups.js';
-import { multiPop, blockingPop, type PopEnd } from '../multi-pops.js';
-import { layoutFor, writeMember, writeRange, type Layout } from './results.js';
+import { writeAs } from '../typed-key-lookup.js';
+import { multiPop, blockingPop, type PopEnd } from '../multi-key-pops.js';
+import { layoutFor, writeMember, writeRange, type Layout } from './result-output.js';
 
 const MINIMUM = endOf('min');
 const MAXIMUM = endOf('max');

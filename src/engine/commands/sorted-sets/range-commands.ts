@@ -5,10 +5,10 @@ import type { Client } from '../../server/clients/client.js';
 import { keyAt, type CommandHandler } from '../../server/dispatch/command.js';
 import { SORTED_SET } from '../../../data/value-types/sorted-set/type.js';
 import { commandsWith } from '../declaration.js';
-import { readAs, writeAs } from '../lookups.js';
+import { readAs, writeAs } from '../typed-key-lookup.js';
 import { storeResult } from '../store-result.js';
 import { RangeQuery, type RangeKind } from './ranges.js';
-import { collect, layoutFor, writeRange } from './results.js';
+import { collect, layoutFor, writeRange } from './result-output.js';
 
 const ZRANGESTORE = keyEvent('SortedSet', 'zrangestore');
 

@@ -2,11 +2,11 @@
  * The range of a sorted set that a command asks for: by rank, by score or, among members with equal scores, by member. It
  * is read from the arguments before the key is looked up, and then converted into an interval of ranks.
  */
-import { doubleIn } from '../../../base/resp/number-bytes.js';
+import { doubleIn } from '../../../base/resp/in-buffer-numbers.js';
 import type { Request } from '../../../base/resp/request.js';
 import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 import type { Client } from '../../server/clients/client.js';
-import { searched } from '../../../data/value-types/sorted-set/boundary.js';
+import { searched } from '../../../data/value-types/sorted-set/range-boundary.js';
 import type { SortedSet } from '../../../data/value-types/sorted-set/sorted-set.js';
 import { integerAt, parseLenientDouble } from '../arguments.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../error-texts.js';

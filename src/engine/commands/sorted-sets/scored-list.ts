@@ -10,7 +10,7 @@ import {
   equalBytes,
   NO_BYTES,
 } from '../../../base/resp/buffer-operations.js';
-import { MAX_INTEGER_LENGTH } from '../../../base/resp/number-bytes.js';
+import { MAX_INTEGER_LENGTH } from '../../../base/resp/in-buffer-numbers.js';
 
 /** Capacity for this many items is kept for the next command. */
 const KEPT_ITEMS = 2048;

@@ -9,12 +9,12 @@ import { MIN_ID, StreamId } from '../../../data/value-types/stream/stream-id.js'
 import { STREAM } from '../../../data/value-types/stream/type.js';
 import { integerAt } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { writeAs } from '../lookups.js';
+import { writeAs } from '../typed-key-lookup.js';
 import { groupOfKey, visitConsumer } from './groups.js';
 import { boundAt, idAt, parseId, refuse } from './ids.js';
 import { propagateClaim, propagatePosition } from './propagation.js';
 import { writeEntry, writeId } from './replies.js';
-import { DELETES, updates, VARIES } from './traits.js';
+import { DELETES, updates, VARIES } from './shared-command-flags.js';
 
 export const claimCommands = [
   updates(

@@ -6,12 +6,19 @@ import { keyAt } from '../../server/dispatch/command.js';
 import { StreamId } from '../../../data/value-types/stream/stream-id.js';
 import { STREAM } from '../../../data/value-types/stream/type.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { writeAs } from '../lookups.js';
+import { writeAs } from '../typed-key-lookup.js';
 import { idList, IDS_SYNTAX, isIdList, readIdList, type IdListErrors } from './id-list.js';
 import { areIds, parseId } from './ids.js';
 import { propagateDeletion } from './propagation.js';
-import { acknowledge, isPending, isUnread, MODE_SYNTAX, modeAt, type Mode } from './references.js';
-import { DELETES, updates, VARIES } from './traits.js';
+import {
+  acknowledge,
+  isPending,
+  isUnread,
+  MODE_SYNTAX,
+  modeAt,
+  type Mode,
+} from './pending-reference-modes.js';
+import { DELETES, updates, VARIES } from './shared-command-flags.js';
 import { REFUSED, TRIM_SYNTAX, trimming, XTRIM } from './trimming.js';
 
 const XDEL = keyEvent('Stream', 'xdel');

@@ -4,7 +4,7 @@ import { addCommands } from './add.js';
 import { claimCommands } from './claim.js';
 import { deleteCommands } from './delete.js';
 import { groupCommand } from './groups.js';
-import { idempotenceCommands } from './idempotence.js';
+import { idempotenceCommands } from './idempotent-producers.js';
 import { infoCommand } from './info.js';
 import { pendingCommands } from './pending.js';
 import { rangeCommands } from './ranges.js';

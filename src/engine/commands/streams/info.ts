@@ -5,7 +5,7 @@ import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, type CommandSpec } from '../../server/dispatch/command.js';
 import type { Consumer, Group } from '../../../data/value-types/stream/groups/group.js';
-import { lagOf } from '../../../data/value-types/stream/groups/reading-position.js';
+import { lagOf } from '../../../data/value-types/stream/groups/consumer-group-lag.js';
 import { MIN_ID, type StreamId } from '../../../data/value-types/stream/stream-id.js';
 import type { Stream } from '../../../data/value-types/stream/stream.js';
 import { STREAM } from '../../../data/value-types/stream/type.js';
@@ -13,11 +13,11 @@ import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { NO_SUCH_KEY } from '../error-texts.js';
 import { writeHelp } from '../help.js';
-import { readAs } from '../lookups.js';
+import { readAs } from '../typed-key-lookup.js';
 import { subcommandError } from '../subcommand-error.js';
 import { groupOfSubcommand } from './groups.js';
 import { writeCounter, writeEntries, writeEntry, writeId } from './replies.js';
-import { CONTAINER, describes, VARIES } from './traits.js';
+import { CONTAINER, describes, VARIES } from './shared-command-flags.js';
 
 const reports = commandsWith({
   group: 'stream',

@@ -7,12 +7,12 @@ import { MIN_ID, StreamId } from '../../../data/value-types/stream/stream-id.js'
 import { STREAM } from '../../../data/value-types/stream/type.js';
 import { integerAt } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { readAs, writeAs } from '../lookups.js';
+import { readAs, writeAs } from '../typed-key-lookup.js';
 import { groupOfKey } from './groups.js';
 import { idList, IDS_SYNTAX, isIdList, readIdList, type IdListErrors } from './id-list.js';
 import { areIds, boundAt, parseId } from './ids.js';
 import { writeCounter, writeId } from './replies.js';
-import { reads, updates, VARIES } from './traits.js';
+import { reads, updates, VARIES } from './shared-command-flags.js';
 
 export const pendingCommands = [
   updates('xack key@0 group ID:string...', -4, '5.0.0', 'Acknowledges entries for a group.', xack),

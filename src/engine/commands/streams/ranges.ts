@@ -6,10 +6,10 @@ import { StreamId } from '../../../data/value-types/stream/stream-id.js';
 import { STREAM } from '../../../data/value-types/stream/type.js';
 import { integerAt } from '../arguments.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { readAs, sizeOf } from '../lookups.js';
+import { readAs, sizeOf } from '../typed-key-lookup.js';
 import { boundAt } from './ids.js';
 import { writeEntries } from './replies.js';
-import { reads } from './traits.js';
+import { reads } from './shared-command-flags.js';
 
 const OPEN_ENDS = { changes: ['6.2.0 exclusive ranges'] };
 

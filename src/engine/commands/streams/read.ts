@@ -9,15 +9,15 @@ import type { Group } from '../../../data/value-types/stream/groups/group.js';
 import { MAX_ID, MIN_ID, StreamId } from '../../../data/value-types/stream/stream-id.js';
 import type { Stream } from '../../../data/value-types/stream/stream.js';
 import { STREAM } from '../../../data/value-types/stream/type.js';
-import { asType, writeAs } from '../lookups.js';
-import { hasEntriesFor, writeHistory, writeNew } from './delivery.js';
-import { GroupWait } from './group-wait.js';
+import { asType, writeAs } from '../typed-key-lookup.js';
+import { hasEntriesFor, writeHistory, writeNew } from './consumer-delivery.js';
+import { BlockedGroupRead } from './blocked-group-read.js';
 import { visitConsumer } from './groups.js';
 import { idAt, refuse } from './ids.js';
 import { propagateConsumer } from './propagation.js';
 import { NONE, ReadOptions } from './read-options.js';
 import { writeEntries } from './replies.js';
-import { reads } from './traits.js';
+import { reads } from './shared-command-flags.js';
 
 const COUNT_AND_BLOCK = '[COUNT=count:integer] [BLOCK=milliseconds:integer]';
 const STREAMS = 'STREAMS=streams{key@0... ID:string...}';
@@ -183,7 +183,9 @@ function block(client: Client, request: Request, sources: readonly Source[]): vo
   const { group, minIdleMs, timeoutMs } = options;
   const keys = sources.map(({ entry }) => entry.key);
   const wait =
-    group === NONE ? null : new GroupWait(client, request.text(group), request.text(group + 1), minIdleMs);
+    group === NONE
+      ? null
+      : new BlockedGroupRead(client, request.text(group), request.text(group + 1), minIdleMs);
   if (wait !== null && client.blocked === null) for (const { entry } of sources) wait.watchIdleEntries(entry);
   client.server.blocking.blockOnKeys(client, {
     request: wait === null ? withoutDollars(request, sources) : request,

@@ -1,7 +1,7 @@
 /** Writes the ids, entries and counters of streams to replies. */
 import { ByteRange } from '../../../base/resp/byte-range.js';
 import type { ReplySink } from '../../../base/resp/reply-sink.js';
-import { exactCounter } from '../../../data/value-types/stream/counter.js';
+import { exactCounter } from '../../../data/value-types/stream/counter-precision.js';
 import type { EntryCursor } from '../../../data/value-types/stream/entries/cursor.js';
 import type { StreamId } from '../../../data/value-types/stream/stream-id.js';
 

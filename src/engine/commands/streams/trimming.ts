@@ -9,7 +9,7 @@ import type { Stream } from '../../../data/value-types/stream/stream.js';
 import { integerAt } from '../arguments.js';
 import { idAt, refuse } from './ids.js';
 import { propagateDeletion, withId } from './propagation.js';
-import { acknowledge, isPending, isUnread, modeAt, type Mode } from './references.js';
+import { acknowledge, isPending, isUnread, modeAt, type Mode } from './pending-reference-modes.js';
 
 export const XTRIM = keyEvent('Stream', 'xtrim');
 export const TRIM_SYNTAX =

@@ -20,7 +20,7 @@ import {
   parseLongDouble,
   type LongDouble,
 } from '../long-double.js';
-import { replaceAsString } from '../lookups.js';
+import { replaceAsString } from '../typed-key-lookup.js';
 import { adds, INCRBY, INCRBYFLOAT } from './increment.js';
 
 export const boundedIncrementCommand = adds(

@@ -12,7 +12,7 @@ import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR, WRONG_TYPE } from '../error-texts.js';
 import { applyExpiry, clearExpiry, expireFormAt, expireTimeAt, type ExpireForm } from '../expire-time.js';
-import { readAs } from '../lookups.js';
+import { readAs } from '../typed-key-lookup.js';
 
 const reads = commandsWith({
   group: 'string',

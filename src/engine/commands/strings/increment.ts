@@ -18,7 +18,7 @@ import {
 import { commandsWith } from '../declaration.js';
 import { NOT_A_FLOAT, NOT_AN_INTEGER, WOULD_BE_INFINITE, WOULD_OVERFLOW } from '../error-texts.js';
 import { addFloats } from '../long-double.js';
-import { replaceAsString } from '../lookups.js';
+import { replaceAsString } from '../typed-key-lookup.js';
 
 export const INCRBY = keyEvent('String', 'incrby');
 export const INCRBYFLOAT = keyEvent('String', 'incrbyfloat');

@@ -1,7 +1,7 @@
 /** The string commands. */
 import { boundedIncrementCommand } from './bounded-increment.js';
-import { changeCommands } from './change.js';
-import { comparisonCommands } from './comparisons.js';
+import { changeCommands } from './append-and-setrange.js';
+import { comparisonCommands } from './conditional-commands.js';
 import { getCommands } from './get.js';
 import { incrementCommands } from './increment.js';
 import { lcsCommand } from './lcs.js';

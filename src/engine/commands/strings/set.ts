@@ -17,7 +17,7 @@ import {
   UNIX_MS,
   type ExpireForm,
 } from '../expire-time.js';
-import { comparisonAt, hasValidOperand, holdsFor, type Comparison } from './comparisons.js';
+import { comparisonAt, hasValidOperand, holdsFor, type Comparison } from './conditional-commands.js';
 import { replyWithValue } from './get.js';
 
 const SET = keyEvent('String', 'set');

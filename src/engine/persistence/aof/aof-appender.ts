@@ -10,9 +10,9 @@
  *
  * Bytes that could not be written stay in memory, and the write is retried. Under `always` the server exits instead, because it could never
  * reply again. A partial write is truncated before the next one. After a failed fsync this appender accepts nothing more, and its owner
- * replaces it (recovery/failed-syncs.ts).
+ * replaces it (recovery/failed-fsyncs.ts).
  *
- * Each write ends with a mark of the position in the replication stream (position-marks.ts), or with a checksum alone (file-checksums.ts).
+ * Each write ends with a mark of the position in the replication stream (replication-offset-marks.ts), or with a checksum alone (file-checksums.ts).
  *
  * An AOF position counts the bytes since the server's start, over all files.
  */
@@ -26,7 +26,7 @@ import { CommandBuffer } from './command-buffer.js';
 import { Journal } from './journal/journal.js';
 import type { AofDirectory } from './aof-directory.js';
 import type { AofBacklog } from './aof-backlog.js';
-import { continues, type AofEnd } from './position-marks.js';
+import { continues, type AofEnd } from './replication-offset-marks.js';
 
 const SYNC_INTERVAL_MS = 1000;
 /** The maximum time for which writing is postponed because of a running fsync, as in Redis. */

@@ -25,8 +25,8 @@ import {
   type AofFile,
   type Manifest,
 } from './manifest.js';
-import { FailedSyncs } from './recovery/failed-syncs.js';
-import { WatermarkFile } from './watermark.js';
+import { FailedFsyncs } from './recovery/failed-fsyncs.js';
+import { WatermarkFile } from './fsync-watermark.js';
 
 type Done = (error: Error | null) => void;
 
@@ -39,7 +39,7 @@ export class AofDirectory {
   /** Called before a rewrite replaces files that this process has not loaded. */
   beforeReplacingEarlier: () => void = () => undefined;
   readonly watermark: WatermarkFile;
-  readonly failedSyncs: FailedSyncs;
+  readonly failedSyncs: FailedFsyncs;
   private current: Manifest = EMPTY_MANIFEST;
   /** Whether the files are those of this process's dataset, or may be replaced. */
   mayReplaceFiles = false;
@@ -55,7 +55,7 @@ export class AofDirectory {
     private readonly locks: FileLocks,
   ) {
     this.watermark = new WatermarkFile(disk, () => this.manifestPath);
-    this.failedSyncs = new FailedSyncs(disk, () => this.manifestPath);
+    this.failedSyncs = new FailedFsyncs(disk, () => this.manifestPath);
   }
 
   get manifest(): Manifest {

@@ -2,23 +2,23 @@
  * Loads one file of an AOF in blocks, so that the server can reply -LOADING to clients in between. The file holds commands, sometimes after
  * a snapshot. The file is not changed: for an incomplete file the outcome says where to truncate it.
  *
- * A replica executes the commands of an incomplete write either all or not at all (unmarked-commands.ts).
+ * A replica executes the commands of an incomplete write either all or not at all (commands-awaiting-offset.ts).
  */
 import type { Timer } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
-import type { ReplayError } from '../../server/dispatch/replay-watch.js';
+import type { ReplayError } from '../../server/dispatch/replay-error-monitor.js';
 import type { Server } from '../../server/server.js';
 import type { Loading } from '../loading.js';
-import { FileBlocks } from '../loading/file-blocks.js';
+import { FileBlockReader } from '../loading/file-block-reader.js';
 import type { KeyspaceLoader } from '../loading/keyspace-loader.js';
 import { RdbError } from '../../../data/rdb/errors.js';
 import { beginsWithSnapshot, SIGNATURE_BYTES } from '../../../data/rdb/magic.js';
-import { KeyDelay } from '../snapshot/key-delay.js';
+import { PerKeyTestDelay } from '../snapshot/per-key-test-delay.js';
 import { CommandReader } from './command-reader.js';
-import type { LoadedPosition } from './position-marks.js';
+import type { LoadedPosition } from './replication-offset-marks.js';
 import type { Replay } from './replay.js';
-import { UnmarkedCommands, type LoggedCommand } from './unmarked-commands.js';
-import { describeWrongLength } from './corrupt-length.js';
+import { CommandsAwaitingOffset, type LoggedCommand } from './commands-awaiting-offset.js';
+import { describeWrongLength } from './corrupt-length-detection.js';
 import { EMPTY_CHECKSUM } from './checksum.js';
 import { FileChecksums } from './file-checksums.js';
 
@@ -55,7 +55,7 @@ export interface AofFileLoadContext {
 const NOTHING = Buffer.alloc(0);
 
 export class AofFileLoad {
-  private blocks: FileBlocks | null = null;
+  private blocks: FileBlockReader | null = null;
   private timer: Timer | null = null;
   private snapshot: KeyspaceLoader | null = null;
   private commands: CommandReader | null = null;
@@ -64,7 +64,7 @@ export class AofFileLoad {
   /** Bytes of the file before the last command that was executed, or before its transaction. */
   private unitStart = 0;
   private unitChecksum = EMPTY_CHECKSUM;
-  private readonly unmarked = new UnmarkedCommands();
+  private readonly unmarked = new CommandsAwaitingOffset();
   private readonly checksums = new FileChecksums();
   /**
    * Set while only zeros have followed the last valid byte. After a power failure some file systems leave zeros instead of the last bytes,
@@ -72,7 +72,7 @@ export class AofFileLoad {
    * incomplete; otherwise it is corrupt.
    */
   private outcomeUnlessZeros: FileOutcome | null = null;
-  private readonly delay: KeyDelay;
+  private readonly delay: PerKeyTestDelay;
 
   /** @param done called once */
   constructor(
@@ -80,17 +80,17 @@ export class AofFileLoad {
     private readonly done: (outcome: FileOutcome) => void,
   ) {
     const { server, path, replay } = context;
-    this.delay = new KeyDelay(server.config.values['key-load-delay']);
+    this.delay = new PerKeyTestDelay(server.config.values['key-load-delay']);
     replay.beginFile();
     server.platform.disk.open(path, 'read', (error, handle) => {
       if (handle === null) return this.finish({ kind: 'unreadable', reason: systemErrorText(error) });
       const blockBytes = server.config.values['loading-process-events-interval-bytes'];
-      this.blocks = new FileBlocks(handle, server.platform.timers, blockBytes, true);
+      this.blocks = new FileBlockReader(handle, server.platform.timers, blockBytes, true);
       this.readBlock(this.blocks);
     });
   }
 
-  private readBlock(blocks: FileBlocks): void {
+  private readBlock(blocks: FileBlockReader): void {
     blocks.next((error, block) => {
       if (error !== null) return this.finish({ kind: 'unreadable', reason: systemErrorText(error) });
       this.advance(() => (block.length === 0 ? this.endOfFile() : this.handleBlock(block)));

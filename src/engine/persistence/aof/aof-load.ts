@@ -2,7 +2,7 @@
  * Loads an AOF: its base, then its increments, in the order of the manifest. Errors are reported with Redis's messages. The caller ends the
  * loading state. An incomplete end is truncated if `aof-load-truncated` allows that; apart from this, files are not changed.
  */
-import { adviceOnNewerCommand } from '../../../data/rdb/newer-formats.js';
+import { adviceOnNewerCommand } from '../../../data/rdb/unsupported-formats.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
 import type { Loading } from '../loading.js';
@@ -11,10 +11,10 @@ import type { AofDirectory } from './aof-directory.js';
 import { filesToLoad, type AofFile, type Manifest } from './manifest.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM } from './checksum.js';
-import { LoadedPosition, type AofEdit, type AofEnd } from './position-marks.js';
+import { LoadedPosition, type AofEdit, type AofEnd } from './replication-offset-marks.js';
 import { Replay } from './replay.js';
-import { saveEnd } from './truncated-end.js';
-import { usesWatermark } from './watermark-recorder.js';
+import { saveEnd } from './truncated-tail-backup.js';
+import { usesWatermark } from './fsync-watermark-recorder.js';
 
 const NOT_LAST = 'Fatal error: the truncated file is not the last file';
 

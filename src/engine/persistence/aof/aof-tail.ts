@@ -4,7 +4,7 @@ import { systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
 import type { TemporaryFile } from '../temporary-files.js';
 import type { AofDirectory } from './aof-directory.js';
-import type { AofPoint } from './aof-search.js';
+import type { AofPoint } from './aof-position-search.js';
 import { walkIncrements, type AofVisitor } from './aof-walk.js';
 
 type Done = (problem: string | null) => void;

@@ -1,7 +1,7 @@
 /** Reads the files of an AOF between events, without executing them. */
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
-import { FileBlocks, MAX_BLOCK_BYTES } from '../loading/file-blocks.js';
+import { FileBlockReader, MAX_BLOCK_BYTES } from '../loading/file-block-reader.js';
 import { CommandReader } from './command-reader.js';
 
 export interface AofVisitor {
@@ -55,7 +55,7 @@ export function readBlocks(
   const end = (error: Error | null): void => done(error && `${path}: ${systemErrorText(error)}`);
   platform.disk.open(path, 'read', (openError, handle) => {
     if (handle === null) return end(openError);
-    const blocks = new FileBlocks(handle, platform.timers, MAX_BLOCK_BYTES);
+    const blocks = new FileBlockReader(handle, platform.timers, MAX_BLOCK_BYTES);
     const onBlock = (error: Error | null, block: Buffer): void => {
       if (error === null && block.length > 0 && consumeBlock(block)) return blocks.next(onBlock);
       blocks.close();

@@ -7,8 +7,8 @@
  */
 import type { FileHandle } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
-import { BeforeRepliesRank } from '../../server/before-replies.js';
-import { GateRank, needsDisk, type Gate } from '../../server/dispatch/gates.js';
+import { BeforeRepliesRank } from '../../server/pre-reply-hooks.js';
+import { GateRank, needsDisk, type Gate } from '../../server/dispatch/command-gates.js';
 import type { Server } from '../../server/server.js';
 import type { ShutdownOptions } from '../../server/shutdown.js';
 import type { Loading } from '../loading.js';
@@ -16,19 +16,19 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { Snapshots } from '../snapshots.js';
 import type { FileLocks } from '../file-locks.js';
 import type { TemporaryFiles } from '../temporary-files.js';
-import { UnloadedFiles } from '../unloaded-files.js';
+import { UnloadedFileGuard } from '../unloaded-file-guard.js';
 import { AofAppender, type OpenIncrement } from './aof-appender.js';
 import type { AofBacklog } from './aof-backlog.js';
 import { AofDirectory } from './aof-directory.js';
 import { AofLoad, type AofEnding, type AofLoadResult } from './aof-load.js';
 import { openAofAtStart, readAofAtStart } from './aof-startup.js';
 import { isEmptyManifest, ManifestError } from './manifest.js';
-import { namesPosition, needsConversion, type ReceivedSnapshot } from './received-base.js';
+import { namesPosition, needsConversion, type ReceivedSnapshot } from './replica-snapshot-base.js';
 import { AofRecovery } from './recovery/aof-recovery.js';
 import type { RewriteMode } from './rewrite.js';
 import { RewriteScheduler, type RewrittenAof } from './rewrite-scheduler.js';
-import { EMPTY_AOF, type AofEnd } from './position-marks.js';
-import { WatermarkRecorder } from './watermark-recorder.js';
+import { EMPTY_AOF, type AofEnd } from './replication-offset-marks.js';
+import { FsyncWatermarkRecorder } from './fsync-watermark-recorder.js';
 
 /** `starting`: the AOF was switched on, and its first base is not complete. */
 type State = 'off' | 'starting' | 'on';
@@ -46,8 +46,8 @@ export class Aof implements RewrittenAof {
   readonly openListeners: (() => void)[] = [];
   readonly rewrites: RewriteScheduler;
   readonly directory: AofDirectory;
-  readonly unloaded: UnloadedFiles;
-  readonly watermark: WatermarkRecorder;
+  readonly unloaded: UnloadedFileGuard;
+  readonly watermark: FsyncWatermarkRecorder;
   /** Set by replication. */
   backlog: AofBacklog | null = null;
   baseBytes = 0;
@@ -97,10 +97,10 @@ export class Aof implements RewrittenAof {
     const { config, platform } = server;
     this.directory = new AofDirectory(config, platform.disk, temporaries, locks);
     this.directory.mayReplaceFiles = config.values.appendonly;
-    this.unloaded = new UnloadedFiles(server, this.directory);
+    this.unloaded = new UnloadedFileGuard(server, this.directory);
     this.directory.beforeReplacingEarlier = () => this.unloaded.setAsideAof();
     this.rewrites = new RewriteScheduler(server, snapshots, this.directory, this);
-    this.watermark = new WatermarkRecorder(server, this.directory, () => this.rewrites.schedule());
+    this.watermark = new FsyncWatermarkRecorder(server, this.directory, () => this.rewrites.schedule());
     this.durableListeners.push(() => this.updateWatermark());
     if (config.values.appendonly) server.persistenceStatus.aofEnabled = true;
     server.beforeReplies.add(BeforeRepliesRank.AppendOnlyLog, () => this.log?.beforeReplies());

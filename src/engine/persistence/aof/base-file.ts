@@ -14,7 +14,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from '../snapshot/snapshot-walk.js';
 import { timestampLine } from './command-buffer.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
-import { MAX_MARK_BYTES, termLine, writeMark } from './position-marks.js';
+import { MAX_MARK_BYTES, termLine, writeMark } from './replication-offset-marks.js';
 import { typeOf } from '../../../data/value-types/index.js';
 import { checksumLine } from './file-checksums.js';
 

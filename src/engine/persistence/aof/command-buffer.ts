@@ -13,7 +13,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
 import type { PendingWrite } from './journal/records.js';
 import type { ByteRun, AofSection } from './aof-backlog.js';
-import { MAX_MARK_BYTES, termLine, writeMark, type AofEnd } from './position-marks.js';
+import { MAX_MARK_BYTES, termLine, writeMark, type AofEnd } from './replication-offset-marks.js';
 import { CHECKSUM_LINE_BYTES, writeChecksumLine } from './file-checksums.js';
 
 const INITIAL_BYTES = 64 * 1024;

@@ -3,7 +3,7 @@
 import { integerArgument } from '../../commands/arguments.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandHandler, CommandSpec } from '../../server/dispatch/command.js';
-import { DATASET_LOST } from '../dataset-loss.js';
+import { DATASET_LOST } from '../discarded-dataset-state.js';
 import type { Aof } from './aof.js';
 
 export function aofCommands(aof: Aof): CommandSpec[] {

@@ -5,7 +5,7 @@
  * The last one decides, because a deliberate edit is accepted by appending a correct checksum.
  */
 import { writeLatin1 } from '../../../base/resp/buffer-operations.js';
-import { writeLineEnd } from '../../../base/resp/number-bytes.js';
+import { writeLineEnd } from '../../../base/resp/in-buffer-numbers.js';
 import { formatChecksum, writeChecksum } from './checksum.js';
 
 export const CHECKSUM_LINE_BYTES = 15;

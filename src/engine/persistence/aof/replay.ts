@@ -4,7 +4,7 @@
  */
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { ReplayWatch, type ReplayError } from '../../server/dispatch/replay-watch.js';
+import { ReplayErrorMonitor, type ReplayError } from '../../server/dispatch/replay-error-monitor.js';
 import type { Server } from '../../server/server.js';
 
 /** The server replies to its clients after replaying commands for this long, however few bytes they have. */
@@ -12,14 +12,14 @@ const SLICE_MS = 25;
 
 export class Replay {
   private readonly client: Client;
-  private readonly watch: ReplayWatch;
+  private readonly watch: ReplayErrorMonitor;
   private sliceEndMs = Infinity;
 
   constructor(private readonly server: Server) {
     this.client = server.clients.createInternal('normal');
     this.client.propagates = false;
     // An AOF lacks the writes that were not propagated (redis.set_repl, DEBUG POPULATE), so later commands may meet other data.
-    this.watch = new ReplayWatch(this.client, {
+    this.watch = new ReplayErrorMonitor(this.client, {
       mayDiffer: () => true,
       onError: (error) => this.logError(error),
     });

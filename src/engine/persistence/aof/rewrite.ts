@@ -7,7 +7,7 @@
  *    disk through the increment, not as part of the base.
  * 3. The snapshot becomes the new base and is made durable. Then the manifest names it. Then the replaced files are deleted.
  *
- * After a full resynchronization the received snapshot is used instead of a local one (received-base.ts).
+ * After a full resynchronization the received snapshot is used instead of a local one (replica-snapshot-base.ts).
  *
  * At all times the manifest on disk names files that hold the whole dataset. The rewrite can be aborted until its base is in place.
  */
@@ -19,7 +19,7 @@ import { textFromBytes } from '../../../base/resp/ascii.js';
 import type { Server } from '../../server/server.js';
 import { SnapshotFile } from '../snapshot/snapshot-file.js';
 import type { SnapshotWalk } from '../snapshot/snapshot-walk.js';
-import { UnwritableData } from '../snapshot/version-choice.js';
+import { UnwritableData } from '../snapshot/rdb-version-choice.js';
 import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFile } from '../temporary-files.js';
 import { CommandBase, CommandFrame } from './base-file.js';

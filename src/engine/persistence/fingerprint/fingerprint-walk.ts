@@ -7,7 +7,7 @@ import { withView } from '../../../base/resp/buffer-operations.js';
 import { Entry } from '../../../data/keyspace/entry.js';
 import type { Keyspace, SnapshotObserver } from '../../../data/keyspace/keyspace.js';
 import type { KeyTable } from '../../../data/keyspace/store/key-table.js';
-import { UnsavedRecords } from '../../../data/keyspace/store/unsaved-records.js';
+import { SnapshotRecordScan } from '../../../data/keyspace/store/snapshot-record-scan.js';
 import type { DetachedValue } from '../../../data/keyspace/value.js';
 import { needsSteps } from '../../../data/value-types/index.js';
 import { FUNCTIONS, type Fingerprint, type KeyLabel } from './fingerprint.js';
@@ -23,7 +23,7 @@ const PAGE_COST_BYTES = 1024;
 
 interface Section {
   readonly index: number;
-  readonly records: UnsavedRecords;
+  readonly records: SnapshotRecordScan;
   remainingKeys: number;
 }
 
@@ -62,7 +62,7 @@ export class FingerprintWalk implements SnapshotObserver {
       if (size > 0)
         this.sections.set(table, {
           index,
-          records: new UnsavedRecords(table, this.number),
+          records: new SnapshotRecordScan(table, this.number),
           remainingKeys: size,
         });
     }

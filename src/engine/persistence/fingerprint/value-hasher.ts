@@ -2,7 +2,7 @@
  * Hashes the part of a value that replication keeps equal, in steps. The result does not depend on the encoding or on the order in a
  * hash table, because these change when a server loads a snapshot.
  */
-import { NEVER } from '../../../data/keyspace/store/time-queue.js';
+import { NEVER } from '../../../data/keyspace/store/expiry-queue.js';
 import { TypeCode, type Value } from '../../../data/keyspace/value.js';
 import { HASH } from '../../../data/value-types/hash/type.js';
 import { LIST } from '../../../data/value-types/list/type.js';

@@ -10,13 +10,13 @@ import { BulkInsertion } from '../../../data/keyspace/bulk-insertion.js';
 import type { Database } from '../../../data/keyspace/database.js';
 import { Entry } from '../../../data/keyspace/entry.js';
 import type { Keyspace } from '../../../data/keyspace/keyspace.js';
-import { freePostponedBlocks } from '../../../data/keyspace/store/blocks.js';
+import { freePostponedBlocks } from '../../../data/keyspace/store/block-allocator.js';
 import type { Logger } from '../../../base/log/logger.js';
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../../base/resp/numbers.js';
-import { markFor } from '../access-marks.js';
+import { markFor } from '../lru-lfu-conversion.js';
 import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
-import { KeyDelay } from '../snapshot/key-delay.js';
+import { PerKeyTestDelay } from '../snapshot/per-key-test-delay.js';
 import {
   BY_REPLICA_FIELD,
   HISTORIES_FIELD,
@@ -70,7 +70,7 @@ export class KeyspaceLoader implements RdbSink {
   private database: Database;
   private readonly entry: Entry;
   private readonly insertion: BulkInsertion;
-  private readonly delay: KeyDelay;
+  private readonly delay: PerKeyTestDelay;
   private readonly aux = new Map<string, string>();
   private readonly functions: string[] = [];
   private readonly expiredKeys: ExpiredKey[] = [];
@@ -85,7 +85,7 @@ export class KeyspaceLoader implements RdbSink {
     this.database = keyspace.databases[0];
     this.entry = new Entry(this.database);
     this.insertion = new BulkInsertion(this.database, (key, offset) => this.refuseDuplicate(key, offset));
-    this.delay = new KeyDelay(options.keyDelayMicroseconds);
+    this.delay = new PerKeyTestDelay(options.keyDelayMicroseconds);
     const { verifyChecksum } = options;
     this.reader = new RdbReader(this, { limits: keyspace.limits, verifyChecksum, lendsEntries: true });
   }

@@ -9,9 +9,9 @@ import { RdbInput } from '../../../data/rdb/input.js';
 import { RdbOutput } from '../../../data/rdb/output.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
 import { NO_BYTES } from '../../../base/resp/buffer-operations.js';
-import { templateLoaders } from '../../../data/value-types/hash/template-loaders.js';
+import { templateLoaders } from '../../../data/value-types/hash/rdb-template-loaders.js';
 import { RdbReader, type RdbSink } from './reader.js';
-import { ValueExtent, withLoadedValue } from './value-extent.js';
+import { ValueEndFinder, withLoadedValue } from './value-end-finder.js';
 import { beginValue, runToEnd } from './value-writing.js';
 
 /** `redis-cli --rdb -` cannot remove the mark that ends a transfer from its output. */
@@ -19,7 +19,7 @@ const END_MARK = /^[0-9a-f]{40}$/;
 const END_MARK_BYTES = 40;
 
 /** A key with its undecoded value. The scanner reuses the object and its bytes. */
-export class RawEntry extends ValueExtent {
+export class RawEntry extends ValueEndFinder {
   version = 0;
   database = 0;
   /** Unix time; -1 for none. */

@@ -3,7 +3,7 @@ import type { EncodingLimits } from '../../../data/keyspace/encoding-limits.js';
 import { unsupported } from '../../../data/rdb/errors.js';
 import { ValueTypeCode } from '../../../data/rdb/format.js';
 import type { RdbInput } from '../../../data/rdb/input.js';
-import { describeMissingType } from '../../../data/rdb/newer-formats.js';
+import { describeMissingType } from '../../../data/rdb/unsupported-formats.js';
 import { beginLoad, type Load } from '../../../data/value-types/index.js';
 import { readModuleName } from './module-data.js';
 

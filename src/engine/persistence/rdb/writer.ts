@@ -5,7 +5,7 @@
 
 import type { Value } from '../../../data/keyspace/value.js';
 import type { Steps } from '../../../data/value-types/value-type.js';
-import type { Access } from '../access-marks.js';
+import type { Access } from '../lru-lfu-conversion.js';
 import type { Crc64 } from '../../../data/rdb/crc64.js';
 import { Opcode, type WritableRdbVersion } from '../../../data/rdb/format.js';
 import { magicOf } from '../../../data/rdb/magic.js';

@@ -19,11 +19,11 @@ import type { Database } from '../../../data/keyspace/database.js';
 import type { Keyspace, SnapshotObserver } from '../../../data/keyspace/keyspace.js';
 import { Entry } from '../../../data/keyspace/entry.js';
 import type { KeyTable } from '../../../data/keyspace/store/key-table.js';
-import { UnsavedRecords } from '../../../data/keyspace/store/unsaved-records.js';
+import { SnapshotRecordScan } from '../../../data/keyspace/store/snapshot-record-scan.js';
 import { Deque } from '../../../data/keyspace/store/deque.js';
 import type { DetachedValue } from '../../../data/keyspace/value.js';
 import type { Timer, Timers } from '../../../base/platform/platform.js';
-import type { Access } from '../access-marks.js';
+import type { Access } from '../lru-lfu-conversion.js';
 import type { WritableRdbVersion } from '../../../data/rdb/format.js';
 import type { BackLengthForm } from '../../../data/rdb/listpack-size.js';
 import { RdbOutput } from '../../../data/rdb/output.js';
@@ -31,7 +31,7 @@ import { needsSteps } from '../../../data/value-types/index.js';
 import type { Steps } from '../../../data/value-types/value-type.js';
 import { runToEnd } from '../rdb/value-writing.js';
 import { RdbWriter } from '../rdb/writer.js';
-import { KeyDelay } from './key-delay.js';
+import { PerKeyTestDelay } from './per-key-test-delay.js';
 
 /** Receives the body of a snapshot: the bytes between the header and the trailer of an RDB. */
 export interface SnapshotReceiver {
@@ -95,11 +95,11 @@ export class SnapshotWalk implements SnapshotObserver {
   private readonly number: number;
   private readonly sections: Section[] = [];
   private readonly sectionsByTable = new Map<KeyTable, Section>();
-  private readonly delay: KeyDelay;
+  private readonly delay: PerKeyTestDelay;
 
   private sectionNumber = -1;
   /** Null between two sections. */
-  private unsaved: UnsavedRecords | null = null;
+  private unsaved: SnapshotRecordScan | null = null;
   private readonly entry: Entry;
   /** The work of this slice for finding keys, in bytes. */
   private searchBytes = 0;
@@ -130,7 +130,7 @@ export class SnapshotWalk implements SnapshotObserver {
     this.earlyOutput = new RdbOutput(options.compression, options.version, options.backLengths, 'fast');
     this.earlyWriter = new RdbWriter(this.earlyOutput);
     this.entry = new Entry(keyspace.databases[0]);
-    this.delay = new KeyDelay(options.keyDelayMicroseconds);
+    this.delay = new PerKeyTestDelay(options.keyDelayMicroseconds);
     for (const database of keyspace.databases) {
       const { table, size, expiringSize } = database;
       if (size === 0) continue;
@@ -269,12 +269,12 @@ export class SnapshotWalk implements SnapshotObserver {
     const next = sections[this.sectionNumber];
     this.select(next);
     this.writer.sizeHint(next.keys, next.keysWithExpiry);
-    this.unsaved = new UnsavedRecords(next.table, this.number);
+    this.unsaved = new SnapshotRecordScan(next.table, this.number);
     return true;
   }
 
   /** Writes keys up to a large one, the end of the slice or the end of the section. */
-  private writeKeys(section: Section, unsaved: UnsavedRecords): void {
+  private writeKeys(section: Section, unsaved: SnapshotRecordScan): void {
     unsaved.resume();
     while (section.unsavedKeys > 0 && !unsaved.isComplete) {
       const address = unsaved.next();

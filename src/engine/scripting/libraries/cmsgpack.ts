@@ -1,6 +1,6 @@
 /** `cmsgpack`: packs and unpacks MessagePack. */
 import { byteAt } from '../../../base/resp/buffer-operations.js';
-import { ByteOutput, outputBytes, outputView } from '../lua/byte-output.js';
+import { ByteStringBuilder, outputBytes, outputView } from '../lua/byte-string-builder.js';
 import { BadArgument, LuaRuntimeError } from '../lua/error.js';
 import { InPlaceFunction } from '../lua/function.js';
 import { addFunctions, checkString, MAX_RESULTS, optionalInteger } from '../lua/library/arguments.js';
@@ -35,7 +35,7 @@ export function openMessagePack(machine: Machine): void {
 
 function pack(values: readonly LuaValue[], from: number, count: number, machine: Machine): string {
   if (count === 0) throw new BadArgument(0, 'MessagePack pack needs input.');
-  const packer = new Packer(new ByteOutput(machine));
+  const packer = new Packer(new ByteStringBuilder(machine));
   for (let i = from; i < from + count; i++) packer.pack(values[i], 0);
   return packer.output.finish();
 }
@@ -67,7 +67,7 @@ function unpack(
 }
 
 class Packer {
-  constructor(readonly output: ByteOutput) {}
+  constructor(readonly output: ByteStringBuilder) {}
 
   pack(value: LuaValue, level: number): void {
     const { output } = this;

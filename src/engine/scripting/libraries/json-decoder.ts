@@ -1,7 +1,7 @@
 /** `cjson.decode`, with the error texts of the original library. */
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { scratchBytesOf, writeLatin1 } from '../../../base/resp/buffer-operations.js';
-import { doubleIn } from '../../../base/resp/number-bytes.js';
+import { doubleIn } from '../../../base/resp/in-buffer-numbers.js';
 import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';

@@ -1,7 +1,7 @@
 /** `cjson.encode`. */
 import { byteAt, writeLatin1 } from '../../../base/resp/buffer-operations.js';
-import { MAX_FORMATTED_DOUBLE_LENGTH, writeDouble } from '../../../base/resp/number-bytes.js';
-import { ByteOutput, outputBytes } from '../lua/byte-output.js';
+import { MAX_FORMATTED_DOUBLE_LENGTH, writeDouble } from '../../../base/resp/in-buffer-numbers.js';
+import { ByteStringBuilder, outputBytes } from '../lua/byte-string-builder.js';
 import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
 import { formatGeneral, isShortDecimal } from '../lua/numbers.js';
@@ -33,13 +33,13 @@ const ESCAPES = Array.from({ length: 256 }, (_, code) => escapeOf(String.fromCha
 
 export class JsonEncoder {
   private depth = 0;
-  private readonly output: ByteOutput;
+  private readonly output: ByteStringBuilder;
 
   constructor(
     machine: Machine,
     private readonly settings: JsonSettings,
   ) {
-    this.output = new ByteOutput(machine);
+    this.output = new ByteStringBuilder(machine);
   }
 
   encode(value: LuaValue): string {

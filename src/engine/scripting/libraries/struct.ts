@@ -1,6 +1,6 @@
 /** `struct`: packs numbers and strings in the layout of C structures. */
 import { byteAt } from '../../../base/resp/buffer-operations.js';
-import { ByteOutput } from '../lua/byte-output.js';
+import { ByteStringBuilder } from '../lua/byte-string-builder.js';
 import { BadArgument, LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
 import {
@@ -138,7 +138,7 @@ function sizeOf(item: Item): number {
 
 function pack(args: LuaValue[], machine: Machine): LuaValue[] {
   const reader = new FormatReader(checkString(args, 0));
-  const packed = new ByteOutput(machine);
+  const packed = new ByteStringBuilder(machine);
   let argument = 1;
   while (!reader.isAtEnd) {
     const item = reader.next();
@@ -236,7 +236,7 @@ function size(args: LuaValue[]): LuaValue[] {
 }
 
 /** Writes the number that {@link view} has. */
-function addNumber(output: ByteOutput, sizeBytes: number, isLittle: boolean): void {
+function addNumber(output: ByteStringBuilder, sizeBytes: number, isLittle: boolean): void {
   for (let i = 0; i < sizeBytes; i++) {
     const at = isLittle ? i : sizeBytes - 1 - i;
     output.addByte(at < NUMBER_BYTES ? view.getUint8(at) : 0);

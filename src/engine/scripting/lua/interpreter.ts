@@ -17,7 +17,7 @@ import {
   lengthOf,
   negate,
   setIndex,
-} from './operations.js';
+} from './operator-slow-paths.js';
 import { LuaTable } from './table.js';
 import type { LuaValue } from './value.js';
 import { numberToString } from './numbers.js';

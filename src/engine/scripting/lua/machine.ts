@@ -22,7 +22,7 @@ import {
 import type { Heap } from './heap.js';
 import { execute, INSTRUCTION_SIZE } from './interpreter.js';
 import { chunkDisplayName } from './lexer.js';
-import { metamethod, toNumber } from './operations.js';
+import { metamethod, toNumber } from './operator-slow-paths.js';
 import { LuaTable } from './table.js';
 import { isTruthy, typeName, type LuaValue } from './value.js';
 

@@ -1,6 +1,6 @@
 /** Converts numbers to text and back as C's `%.14g` and `strtod` do, because Lua 5.1 uses these. */
 import { allocateBytes, byteAt } from '../../../base/resp/buffer-operations.js';
-import { MAX_FORMATTED_DOUBLE_LENGTH, writeDouble } from '../../../base/resp/number-bytes.js';
+import { MAX_FORMATTED_DOUBLE_LENGTH, writeDouble } from '../../../base/resp/in-buffer-numbers.js';
 import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 
 const formatted = allocateBytes(MAX_FORMATTED_DOUBLE_LENGTH);

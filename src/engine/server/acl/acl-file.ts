@@ -6,8 +6,8 @@
  * A line that is invalid by these rules but valid with quotes as syntax is accepted, because some existing files have such lines. ACL SAVE
  * writes lines that Redis reads in the same way.
  */
-import { NOT_UTF8, isUtf8 } from '../../../base/config/file-text.js';
-import { NO_ROLES } from '../../../base/config/newer-directives.js';
+import { NOT_UTF8, isUtf8 } from '../../../base/config/config-file-decoding.js';
+import { NO_ROLES } from '../../../base/config/unsupported-directives.js';
 import { splitArgs } from '../../../base/resp/ascii.js';
 import { BytesMap } from '../../../base/resp/bytes-map.js';
 import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-tokens.js';

@@ -7,8 +7,8 @@
  */
 import { modeForReplacing } from '../../../base/platform/file-modes.js';
 import { ConfigFileError, type ConfigLine } from '../../../base/config/errors.js';
-import { textOfFile } from '../../../base/config/file-text.js';
-import { textOfReplacedFile } from '../../../base/platform/in-place-replacement.js';
+import { textOfFile } from '../../../base/config/config-file-decoding.js';
+import { textOfReplacedFile } from '../../../base/platform/in-place-file-replacement.js';
 import { BytesMap, BytesSet } from '../../../base/resp/bytes-map.js';
 import { Request } from '../../../base/resp/request.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';

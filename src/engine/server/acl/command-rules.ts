@@ -10,7 +10,7 @@ import type { Request } from '../../../base/resp/request.js';
 import { toLowerAscii } from '../../../base/resp/ascii.js';
 import type { CommandNames } from '../dispatch/command-table.js';
 import { ACL_CATEGORIES, type AclCategory, type Command } from '../dispatch/command.js';
-import { isAbsentCommand } from './absent-commands.js';
+import { isAbsentCommand } from './unsupported-commands.js';
 import type { RuleProblem } from './rule-error.js';
 import { hasBlanks } from './rule-tokens.js';
 

@@ -2,7 +2,7 @@
  * The errors in rules of the access control list. The texts are Redis's, because clients and tests search for them
  * after "Error in ACL SETUSER modifier ...".
  */
-import { NO_ROLES } from '../../../base/config/newer-directives.js';
+import { NO_ROLES } from '../../../base/config/unsupported-directives.js';
 
 export type RuleProblem =
   | 'unknown-command'

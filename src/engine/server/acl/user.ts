@@ -1,5 +1,5 @@
 /** A user of the access control list: its passwords and permissions. */
-import { isRoleRule } from '../../../base/config/newer-directives.js';
+import { isRoleRule } from '../../../base/config/unsupported-directives.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Hashing } from '../../../base/platform/platform.js';
 import { isWord, splitArgs } from '../../../base/resp/ascii.js';

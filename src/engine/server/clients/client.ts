@@ -16,17 +16,17 @@ import type { User } from '../acl/user.js';
 import type { BlockedState } from '../keys/blocking.js';
 import type { Command } from '../dispatch/command.js';
 import { Pipeline } from '../dispatch/pipeline.js';
-import type { ReplayWatch } from '../dispatch/replay-watch.js';
+import type { ReplayErrorMonitor } from '../dispatch/replay-error-monitor.js';
 import type { ClientWaitList } from '../dispatch/run-queue.js';
-import { LARGE_REQUEST_BYTES } from './large-requests.js';
+import { LARGE_REQUEST_BYTES } from './large-request-monitor.js';
 import { QueuedInput } from './queued-input.js';
 import type { Statistics } from '../statistics/statistics.js';
 import type { ClientSession } from './client-session.js';
-import type { Listener } from '../retained-messages.js';
+import type { Listener } from '../retained-pubsub-messages.js';
 import type { Server } from '../server.js';
-import type { TrackingState } from '../keys/tracking.js';
+import type { TrackingState } from '../keys/client-side-caching.js';
 import type { Transaction } from '../dispatch/transaction.js';
-import type { WatchedKey } from '../keys/watching.js';
+import type { WatchedKey } from '../keys/watched-keys.js';
 import type { Subscriptions } from './subscriptions.js';
 
 /** The kind of a client. Its output limits and the `type` filter of CLIENT LIST depend on it. */
@@ -72,7 +72,7 @@ export class Client implements ConnectionHandler {
   watched: WatchedKey | null = null;
   /** Set while the client is a proxy's connection with a session. */
   session: ClientSession | null = null;
-  /** The address of a proxy's own client, if the proxy wants the notices of {@link StallWatch}. */
+  /** The address of a proxy's own client, if the proxy wants the notices of {@link RunningCommandReporter}. */
   proxiedAddress: string | null = null;
   /** The number of upcoming commands that were in flight when another master was lost. */
   suspectCommands = 0;
@@ -92,7 +92,7 @@ export class Client implements ConnectionHandler {
   queued: QueuedInput | null = null;
   /** The postponed command must run as soon as the client is resumed. */
   skipsRunQueue = false;
-  /** The postponed command waits, or has waited, for {@link LongArguments}. */
+  /** The postponed command waits, or has waited, for {@link IncrementalArgumentParsing}. */
   awaitsLongArgument = false;
   /** Set if a component other than {@link processInput} executes the input. It is then called instead of {@link resume}. */
   onResume: (() => void) | null = null;
@@ -104,7 +104,7 @@ export class Client implements ConnectionHandler {
   followsRedirects = false;
   /** ASKING: the next command may use a slot that is being imported. */
   isAsking = false;
-  /** SESSION FENCE: a proxy sends this client's redirected commands again (cluster/redirection/fence.ts). */
+  /** SESSION FENCE: a proxy sends this client's redirected commands again (cluster/redirection/pipeline-fence.ts). */
   fence: { readonly mark: string; isClosed: boolean } | null = null;
   /** Whether the client is another master of the cluster that sends slots in an atomic migration. */
   isImportingSlots = false;
@@ -139,7 +139,7 @@ export class Client implements ConnectionHandler {
   /** Whether the client's last SELECT named a database other than 0 in cluster mode. */
   isSelectRefused = false;
   /** Set for the client that replays a master's stream or an AOF. */
-  replay: ReplayWatch | null = null;
+  replay: ReplayErrorMonitor | null = null;
   /** The position of the AOF after this client's last write. WAITAOF waits for it. */
   lastAofPosition = 0;
   /** Even a reply that reveals nothing of the dataset waits until the AOF is durable up to this position. */

@@ -1,20 +1,20 @@
 /** The clients of a server: accepting, limits, closing, and their description in CLIENT LIST. */
 import { memoryLimitBytes } from '../../../base/config/memory-limit.js';
-import type { OutputBufferLimit } from '../../../base/config/special-types.js';
+import type { OutputBufferLimit } from '../../../base/config/special-directive-types.js';
 import { IGNORING_HANDLER } from '../../../base/platform/ignoring-handler.js';
 import type { Connection } from '../../../base/platform/platform.js';
 import { TLS_ON_PLAIN_PORT } from '../../../base/resp/request-decoder.js';
 import { VirtualConnection } from '../../../base/multiplexing/virtual-connection.js';
-import { ClientSources } from '../statistics/client-sources.js';
-import { Admission } from './admission.js';
+import { ClientSourceStatistics } from '../statistics/client-source-statistics.js';
+import { ConnectionAdmission } from './connection-admission.js';
 import { ApplicationTraffic } from './application-traffic.js';
 import { Client, type ClientKind } from './client.js';
 import { memoryOfClient } from './client-memory.js';
 import { ClientTotals } from './client-totals.js';
 import type { Server } from '../server.js';
-import { LargeRequests } from './large-requests.js';
+import { LargeRequestMonitor } from './large-request-monitor.js';
 import { InternalTraffic } from './internal-traffic.js';
-import { ReadAhead } from './read-ahead.js';
+import { InputBackpressure } from './input-backpressure.js';
 
 /** As in Redis. With a lower limit no client could connect to raise it again. */
 const MIN_CLIENT_LIMIT_BYTES = 128 * 1024;
@@ -48,10 +48,10 @@ export class Clients {
   isSpared: ((sender: Client, target: Client) => boolean) | null = null;
   /** The part of a replica's output that does not count towards its limit. Replication sets it. */
   exemptOutputBytes: (replica: Client) => number = () => 0;
-  readonly admission: Admission;
+  readonly admission: ConnectionAdmission;
   readonly applications: ApplicationTraffic;
-  readonly sources: ClientSources;
-  readonly largeRequests: LargeRequests;
+  readonly sources: ClientSourceStatistics;
+  readonly largeRequests: LargeRequestMonitor;
   readonly internalTraffic: InternalTraffic;
   readonly totals: ClientTotals;
   lastId = 0;
@@ -61,14 +61,14 @@ export class Clients {
   readonly slowReaders = new Set<Client>();
   /** The sum of the clients' `evictableOutputBytes`. */
   evictableOutputBytes = 0;
-  readonly readAhead: ReadAhead;
+  readonly readAhead: InputBackpressure;
 
   constructor(private readonly server: Server) {
-    this.readAhead = new ReadAhead(server);
-    this.admission = new Admission(server);
+    this.readAhead = new InputBackpressure(server);
+    this.admission = new ConnectionAdmission(server);
     this.applications = new ApplicationTraffic(server);
-    this.sources = new ClientSources(server, (client) => addressOf(client.connection, 'remote'));
-    this.largeRequests = new LargeRequests(server);
+    this.sources = new ClientSourceStatistics(server, (client) => addressOf(client.connection, 'remote'));
+    this.largeRequests = new LargeRequestMonitor(server);
     this.internalTraffic = new InternalTraffic(server);
     this.totals = new ClientTotals(server);
   }

@@ -5,7 +5,7 @@
  * skipped: otherwise clients that time out and retry would keep the server overloaded. Earlier reads run, because a session numbers its
  * commands without gaps. Until its writes have run, the client is a barrier for later commands (dispatch/write-barriers.ts).
  */
-import { MIN_CLIENT_TIMEOUT_MS } from '../../../base/resp/client-timeout.js';
+import { MIN_CLIENT_TIMEOUT_MS } from '../../../base/resp/client-timeout-detection.js';
 import { Request } from '../../../base/resp/request.js';
 import type { Command } from '../dispatch/command.js';
 import type { Arrival } from '../dispatch/write-barriers.js';

@@ -7,7 +7,7 @@ import type { Client } from '../clients/client.js';
 import { LatencyHistogram } from '../statistics/latency-histogram.js';
 import { digestKindOf, textDigest, type DigestKind } from './command-digest.js';
 import { KeyFinder } from './key-finding.js';
-import type { LongArgument } from './long-arguments.js';
+import type { LongArgument } from './incremental-argument-parsing.js';
 
 /**
  * Flags in Redis's spelling and bit order. COMMAND INFO shows them, except `may_replicate` and
@@ -224,7 +224,7 @@ export class Command {
   readonly touchesArbitraryKeys: boolean;
   /** Whether the command reads and changes only the keys that {@link keys} finds. */
   readonly usesOnlyNamedKeys: boolean;
-  /** False for PING, INFO, CONFIG and others whose replies reveal nothing of the dataset; see plain-replies.ts. */
+  /** False for PING, INFO, CONFIG and others whose replies reveal nothing of the dataset; see data-independent-replies.ts. */
   readonly revealsData: boolean;
 
   calls = 0;

@@ -9,7 +9,7 @@ import type { CommandWriter } from '../../../base/resp/command-writer.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import { isProxyPing } from '../clients/internal-traffic.js';
-import { refusalRevealsData, revealsData } from '../clients/plain-replies.js';
+import { refusalRevealsData, revealsData } from '../clients/data-independent-replies.js';
 import type { BlockedState } from '../keys/blocking.js';
 import type { Server } from '../server.js';
 import { isFatal, memoryErrorOf, describeException } from './command-failure.js';

@@ -3,7 +3,7 @@
  * so its keys are propagated as they are. If that is not possible, the replicas are fully resynchronized and the AOF is rewritten.
  */
 import type { Entry } from '../../../data/keyspace/entry.js';
-import { BlockAllocationError } from '../../../data/keyspace/store/blocks.js';
+import { BlockAllocationError } from '../../../data/keyspace/store/block-allocator.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
 import type { Request } from '../../../base/resp/request.js';
 import { commandsOfKey } from '../../../data/value-types/index.js';

@@ -3,7 +3,7 @@
  * for the index and for the record. The CPU can overlap many cache misses, but only if the code issues the reads right after each other.
  */
 import type { KeyTable } from '../../../data/keyspace/store/key-table.js';
-import type { Prefetchable } from '../../../data/keyspace/store/prefetchable.js';
+import type { Prefetchable } from '../../../data/keyspace/store/cpu-cache-prefetch.js';
 import { equalBytes } from '../../../base/resp/buffer-operations.js';
 import { MAX_HASHED_ARGUMENTS, type Request } from '../../../base/resp/request.js';
 import type { Command } from './command.js';

@@ -5,7 +5,7 @@
  * A single write is sent as it is; several are sent between MULTI and EXEC. All sinks get the same bytes, unless a command is for one
  * destination only (a published message, redis.set_repl); each sink then gets a unit of its own.
  *
- * Sinks only append to their buffers here. The order in which the buffers are written is that of before-replies.ts.
+ * Sinks only append to their buffers here. The order in which the buffers are written is that of pre-reply-hooks.ts.
  */
 import { withView } from '../../../base/resp/buffer-operations.js';
 import { CommandWriter, encodeCommands } from '../../../base/resp/command-writer.js';

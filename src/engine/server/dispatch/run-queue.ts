@@ -9,7 +9,7 @@ import type { Timer } from '../../../base/platform/platform.js';
 import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
-import { revealsData } from '../clients/plain-replies.js';
+import { revealsData } from '../clients/data-independent-replies.js';
 import type { Server } from '../server.js';
 import type { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';

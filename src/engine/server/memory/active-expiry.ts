@@ -7,7 +7,7 @@
 import type { Database } from '../../../data/keyspace/database.js';
 import type { Keyspace } from '../../../data/keyspace/keyspace.js';
 import { expireDueFields } from '../../../data/value-types/hash/expiry.js';
-import { expireDueProducers } from '../../../data/value-types/stream/expiry.js';
+import { expireDueProducers } from '../../../data/value-types/stream/producer-id-expiry.js';
 
 /** The steps at `active-expire-effort` 1, and those for each further point. */
 const STEPS_PER_SLICE = 1600;

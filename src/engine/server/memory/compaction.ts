@@ -13,9 +13,9 @@ import {
   dropCachedBlocks,
   freePostponedBlocks,
   useRegions,
-} from '../../../data/keyspace/store/blocks.js';
+} from '../../../data/keyspace/store/block-allocator.js';
 import type { KeyTable } from '../../../data/keyspace/store/key-table.js';
-import { Regions } from '../../../data/keyspace/store/regions.js';
+import { RegionAllocator } from '../../../data/keyspace/store/region-allocator.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import type { Server } from '../server.js';
 
@@ -39,7 +39,7 @@ const MAX_GARBAGE_BYTES = 32 * MIB;
 export class Compaction {
   /** The records that were moved, for INFO. */
   movedRecords = 0;
-  private regions: Regions | null = null;
+  private regions: RegionAllocator | null = null;
   /** The tables whose blocks may still lie in memory that is being vacated; null if there are none. */
   private unmoved: KeyTable[] | null = null;
   private checksWithHoles = 0;
@@ -68,7 +68,7 @@ export class Compaction {
 
   /** For the only server of a process: takes over the memory of all blocks. */
   manageProcessMemory(): void {
-    useRegions((this.regions = new Regions()));
+    useRegions((this.regions = new RegionAllocator()));
   }
 
   /** MEMORY PURGE: compacts without waiting to see whether the free memory is needed again, and leaves less of it. */
@@ -146,7 +146,7 @@ export class Compaction {
   }
 
   /** Drains windows if the process grows in spite of holes, and retires regions if the holes last. */
-  private beginMoving(regions: Regions): boolean {
+  private beginMoving(regions: RegionAllocator): boolean {
     const { unfittingBytes, touchedBytes, usedBytes } = regions;
     regions.unfittingBytes = 0;
     // The blocks of a table that is being loaded, or that only a snapshot reads, would stay where they are.
@@ -166,7 +166,7 @@ export class Compaction {
     return drains || this.hasRetired;
   }
 
-  private allowedBytes({ usedBytes }: Regions): number {
+  private allowedBytes({ usedBytes }: RegionAllocator): number {
     return this.isPurging
       ? MIB + (usedBytes * ALLOWED_HOLE_SHARE) / 4
       : ALLOWED_HOLE_BYTES + usedBytes * ALLOWED_HOLE_SHARE;

@@ -9,7 +9,7 @@ import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from '../dispatch/command.js';
 import { Eviction } from './eviction.js';
-import { GateRank, type Gate } from '../dispatch/gates.js';
+import { GateRank, type Gate } from '../dispatch/command-gates.js';
 import type { Server } from '../server.js';
 import { MemoryPressure } from './pressure.js';
 import { DOES_NOT_FIT, ProcessMemory } from './process-memory.js';

@@ -3,7 +3,7 @@
  * V8's heap. This holds with and without `maxmemory`.
  */
 import { MIB } from '../../../base/platform/units.js';
-import { blockCounts, freePostponedBlocks } from '../../../data/keyspace/store/blocks.js';
+import { blockCounts, freePostponedBlocks } from '../../../data/keyspace/store/block-allocator.js';
 import type { Logger } from '../../../base/log/logger.js';
 import type { MemoryReadings } from '../../../base/platform/platform.js';
 

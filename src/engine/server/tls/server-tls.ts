@@ -3,7 +3,7 @@
  * and with the content of their files.
  *
  * New settings apply to the next connection. Established connections keep theirs. Settings that cannot be used change
- * nothing, and neither do files that would lock peers out (renewal.ts).
+ * nothing, and neither do files that would lock peers out (certificate-renewal.ts).
  */
 import type { DirectiveName } from '../../../base/config/directives/index.js';
 import type { ServerConfig } from '../../../base/config/server-config.js';
@@ -11,7 +11,7 @@ import type { Logger } from '../../../base/log/logger.js';
 import type { Network, Platform, Timer } from '../../../base/platform/platform.js';
 import type { TlsClientSettings, TlsServerSettings } from '../../../base/platform/tls.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
-import { validityOf, validityText } from './expiry.js';
+import { validityOf, validityText } from './certificate-expiry.js';
 import {
   areEqual,
   findFiles,
@@ -22,7 +22,7 @@ import {
   type TlsFiles,
 } from './files.js';
 import { PeerNetwork } from './peer-network.js';
-import { refusalToRenew, type RenewalRefusal } from './renewal.js';
+import { refusalToRenew, type RenewalRefusal } from './certificate-renewal.js';
 import {
   settingsFrom,
   TlsConfigurationError,

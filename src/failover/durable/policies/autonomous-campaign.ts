@@ -5,8 +5,8 @@
 import { hasOrHadId, type VoterStatus } from '../voter-status.js';
 import { defeat, type ElectionLoss, type Outcome } from '../candidacy.js';
 import { compareHistories } from '../history-position.js';
-import type { MachineView, CampaignBlocker, PreVoteTally } from '../policy.js';
-import type { TimedFacts, Step } from '../machine-types.js';
+import type { MachineView, CampaignBlocker, PreVoteTally } from '../election-policy.js';
+import type { TimedFacts, Step } from '../state-machine-types.js';
 import { decideElection, type ElectionRefusal } from '../election-rule.js';
 import { compareTerms, termAfter } from '../term.js';
 import { RETRY_MS } from '../timeouts.js';
@@ -108,7 +108,7 @@ function isEligible({ record, isWitness, priority, cannotSave, isUnable }: Voter
 
 /**
  * A replica that has failed a consistency check is not preferred even with a longer history, because a rival can fetch the last writes from
- * it (catch-up.ts).
+ * it (candidate-catch-up.ts).
  */
 function isOnlyCatchUpSource({ isOutvoted, isIncumbent }: VoterStatus): boolean {
   return isOutvoted === true && isIncumbent !== true;

@@ -1,11 +1,11 @@
 /** The choices that at least two of the three policies share. */
 import type { VoterStatus } from '../voter-status.js';
 import type { ElectionLoss } from '../candidacy.js';
-import { masterBeyondUpstream } from '../follow-rules.js';
-import { formatAddress, type GroupRecord, type MemberAddress } from '../group-record.js';
-import type { Campaign, MachineView, CampaignTrigger, Policy } from '../policy.js';
-import type { PollResponse } from '../poll.js';
-import type { CampaignRequest, TimedFacts, ReplicaLink, ServerFacts, Step } from '../machine-types.js';
+import { masterBeyondUpstream } from '../master-acceptance-rules.js';
+import { formatAddress, type GroupRecord, type MemberAddress } from '../membership-record.js';
+import type { Campaign, MachineView, CampaignTrigger, Policy } from '../election-policy.js';
+import type { PollResponse } from '../member-poll.js';
+import type { CampaignRequest, TimedFacts, ReplicaLink, ServerFacts, Step } from '../state-machine-types.js';
 import { RETRY_MS } from '../timeouts.js';
 import { IncumbentCampaign, RequestedCampaign } from './campaigns.js';
 import { VOTER_POLICY } from './voter-policy.js';

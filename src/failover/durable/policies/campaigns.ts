@@ -2,10 +2,10 @@
 import { hasOrHadId, type VoterStatus } from '../voter-status.js';
 import { defeat, type ElectionLoss, type Outcome } from '../candidacy.js';
 import { savingDelayMs } from '../disk-latency.js';
-import { membershipsOf, type GroupRecord } from '../group-record.js';
-import type { Campaign, MachineView, CampaignBlocker, PreVoteTally } from '../policy.js';
+import { membershipsOf, type GroupRecord } from '../membership-record.js';
+import type { Campaign, MachineView, CampaignBlocker, PreVoteTally } from '../election-policy.js';
 import { membersNeeded } from '../quorum.js';
-import type { TimedFacts, Step } from '../machine-types.js';
+import type { TimedFacts, Step } from '../state-machine-types.js';
 import { lacksWorkingDisks, type ElectionRefusal } from '../election-rule.js';
 import { compareTerms, NO_TERM } from '../term.js';
 

@@ -15,8 +15,8 @@
  * 3 the listed members must also respond, unless the dropped one is absent; the record keeps its id, so that it does not apply again.
  */
 import { majorityOf } from '../../vote-count.js';
-import type { MemberDeclaration, DesiredMembers } from '../declaration.js';
-import { hasMember, type GroupMember, type GroupRecord, type VoterList } from '../group-record.js';
+import type { MemberDeclaration, DesiredMembers } from '../member-declaration.js';
+import { hasMember, type GroupMember, type GroupRecord, type VoterList } from '../membership-record.js';
 import type { MembershipFacts, Voters } from '../membership-change.js';
 import type { MemberId } from '../term.js';
 import { SHORT_ABSENCE_MS } from '../timeouts.js';

@@ -1,14 +1,14 @@
 /** Chooses the policy of a server. CONFIG SET can change the choice between two events. */
-import type { MachineView, Policy } from '../policy.js';
-import type { ServerFacts } from '../machine-types.js';
-import { DirectedPolicy } from './directed-policy.js';
+import type { MachineView, Policy } from '../election-policy.js';
+import type { ServerFacts } from '../state-machine-types.js';
+import { SentinelDirectedPolicy } from './sentinel-directed-policy.js';
 import { SelfElectingPolicy } from './self-electing-policy.js';
 import { ShardPolicy } from './shard-policy.js';
 
 export function policiesOf(machine: MachineView): (facts: ServerFacts) => Policy {
   const [listed, directed, shard] = [
     new SelfElectingPolicy(machine),
-    new DirectedPolicy(machine),
+    new SentinelDirectedPolicy(machine),
     new ShardPolicy(machine),
   ];
   return ({ isClusterNode, electsInShard, electionTimeoutMs }) =>

@@ -3,14 +3,14 @@
  * that is silent for that time, whose machine is silent, or whose port refuses connections, and all of them follow the leader with the
  * greatest term.
  */
-import { nextProbeMs } from '../../early-suspicion.js';
+import { nextProbeMs } from '../../early-failure-detection.js';
 import { isSameAddress } from '../addresses.js';
 import type { ElectionLoss } from '../candidacy.js';
-import { follow } from '../follow-rules.js';
-import { allMembers, type GroupRecord, type MemberAddress } from '../group-record.js';
-import type { Campaign, MachineView, CampaignTrigger, PreVoteTally } from '../policy.js';
-import type { Poll } from '../poll.js';
-import type { TimedFacts, ReplicaLink, ServerFacts, Step } from '../machine-types.js';
+import { follow } from '../master-acceptance-rules.js';
+import { allMembers, type GroupRecord, type MemberAddress } from '../membership-record.js';
+import type { Campaign, MachineView, CampaignTrigger, PreVoteTally } from '../election-policy.js';
+import type { MemberPoll } from '../member-poll.js';
+import type { TimedFacts, ReplicaLink, ServerFacts, Step } from '../state-machine-types.js';
 import { lacksResponses, type ElectionRefusal } from '../election-rule.js';
 import { compareTerms, NO_TERM } from '../term.js';
 import { QUICK_POLL_MS, SKEW_MS } from '../timeouts.js';
@@ -138,7 +138,7 @@ class TimerCampaign extends AutonomousCampaign {
     super(machine);
   }
 
-  onPreVote(poll: Poll): void {
+  onPreVote(poll: MemberPoll): void {
     poll.awaitFirstResponse(QUICK_POLL_MS);
   }
 

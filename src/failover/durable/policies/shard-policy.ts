@@ -3,10 +3,10 @@
  * because a master needs the cluster's votes for its slots.
  */
 import { defeat, type ElectionLoss } from '../candidacy.js';
-import type { GroupRecord } from '../group-record.js';
-import type { Campaign, CampaignBlocker, PreVoteTally } from '../policy.js';
-import type { Poll } from '../poll.js';
-import type { CampaignRequest, TimedFacts, Step } from '../machine-types.js';
+import type { GroupRecord } from '../membership-record.js';
+import type { Campaign, CampaignBlocker, PreVoteTally } from '../election-policy.js';
+import type { MemberPoll } from '../member-poll.js';
+import type { CampaignRequest, TimedFacts, Step } from '../state-machine-types.js';
 import type { ElectionRefusal } from '../election-rule.js';
 import { BasePolicy } from './base-policy.js';
 import {
@@ -52,13 +52,13 @@ export class ShardPolicy extends BasePolicy {
 
 /** CLUSTER FAILOVER has had its reply, so no caller waits for the pre-vote. */
 class ManualCampaign extends RequestedCampaign {
-  onPreVote(poll: Poll): void {
+  onPreVote(poll: MemberPoll): void {
     poll.awaitFirstResponse();
   }
 }
 
 class FailedMasterCampaign extends YieldingCampaign {
-  onPreVote(poll: Poll): void {
+  onPreVote(poll: MemberPoll): void {
     poll.awaitFirstResponse();
   }
 }

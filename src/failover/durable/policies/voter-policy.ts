@@ -2,12 +2,12 @@
 import { bestAddress, hasAddress, isSameAddress, listedAddresses } from '../addresses.js';
 import type { VoterStatus } from '../voter-status.js';
 import type { ElectionWin } from '../candidacy.js';
-import type { GroupMember, GroupRecord } from '../group-record.js';
+import type { GroupMember, GroupRecord } from '../membership-record.js';
 import type { VoterPolicy } from '../membership-change.js';
-import type { ServerFacts } from '../machine-types.js';
+import type { ServerFacts } from '../state-machine-types.js';
 import type { MemberId } from '../term.js';
 import { declaredVoters } from './declared-voters.js';
-import { guessedVoters, NO_HINTS, type PeerHints } from './guessed-voters.js';
+import { guessedVoters, NO_HINTS, type PeerHints } from './inferred-voters.js';
 
 export const VOTER_POLICY: VoterPolicy = {
   expectedCount,

@@ -10,16 +10,16 @@
  * backlog.
  */
 import type { Backlog } from '../../../replication/backlog.js';
-import { MESSAGE_BACKLOG_RECORD } from '../../../replication/stream-records.js';
+import { MESSAGE_BACKLOG_RECORD } from '../../../replication/replconf-records.js';
 import type { Replication } from '../../../replication/replication.js';
 import { CommandWriter } from '../../../base/resp/command-writer.js';
-import { isEventChannel, keyOfEvent } from '../../../base/resp/event-channels.js';
+import { isEventChannel, keyOfEvent } from '../../../base/resp/keyspace-event-channels.js';
 import { payloadText, type Payload } from '../../../base/resp/pubsub-payload.js';
 import type { Request } from '../../../base/resp/request.js';
-import { BeforeRepliesRank } from '../../../engine/server/before-replies.js';
+import { BeforeRepliesRank } from '../../../engine/server/pre-reply-hooks.js';
 import type { Client } from '../../../engine/server/clients/client.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
-import type { RetainedMessages } from '../../../engine/server/retained-messages.js';
+import type { RetainedMessages } from '../../../engine/server/retained-pubsub-messages.js';
 import type { Server } from '../../../engine/server/server.js';
 import { writeRecord } from '../session-records.js';
 import { ProxySubscribers, notifyRank } from './proxy-subscribers.js';

@@ -6,9 +6,9 @@
  * is valid for one set of subscriptions, so a position precedes each change of them.
  */
 import type { Client } from '../../../engine/server/clients/client.js';
-import { writeMessage, type Message } from '../../../engine/server/clients/message.js';
-import { CHECKPOINT_NOTICE, END_NOTICE, POSITION_NOTICE } from '../../../base/resp/message-notices.js';
-import { takeRankNotice } from '../../../engine/server/retained-messages.js';
+import { writeMessage, type Message } from '../../../engine/server/clients/push-messages.js';
+import { CHECKPOINT_NOTICE, END_NOTICE, POSITION_NOTICE } from '../../../base/resp/pubsub-control-lines.js';
+import { takeRankNotice } from '../../../engine/server/retained-pubsub-messages.js';
 import { matchingPatterns } from '../../../engine/server/pubsub.js';
 import type { Server } from '../../../engine/server/server.js';
 import type { KeptMessage, MessageBacklog } from './message-backlog.js';

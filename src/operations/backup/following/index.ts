@@ -1,4 +1,4 @@
 /** What a command needs to run a follower. Commands load this module on demand. */
-export { followerSettings } from './context.js';
-export { Follower } from './follower.js';
-export { FollowerReporter } from './follower-reporter.js';
+export { followerSettings } from './continuous-backup-context.js';
+export { ContinuousBackup } from './continuous-backup.js';
+export { ContinuousBackupReporter } from './continuous-backup-reporter.js';

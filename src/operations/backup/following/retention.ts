@@ -1,10 +1,15 @@
 /** Decides which objects of an archive have expired. Pure. */
-import { Histories, type ArchiveContents } from '../format/histories.js';
-import { lossesOf, stagesOf } from '../format/lineage.js';
+import { ReplicationHistoryTree, type ArchiveContents } from '../format/replication-history-tree.js';
+import { lossesOf, stagesOf } from '../format/dataset-lineage.js';
 import { idIn } from '../format/object-names.js';
 import { isMidRestore, snapshotsOf, systemOf } from '../format/snapshots.js';
-import { joinSummaries } from '../format/summaries.js';
-import { restorePointAtOrBefore, restorableSpans, timelineOf, type Window } from '../format/timeline.js';
+import { joinSummaries } from '../format/segment-summaries.js';
+import {
+  restorePointAtOrBefore,
+  restorableSpans,
+  timelineOf,
+  type Window,
+} from '../format/restore-point-timeline.js';
 import type { Manifest, Summary } from '../format/types.js';
 
 /** A restore to a time just after a snapshot may need the previous snapshot. */
@@ -73,7 +78,7 @@ export function expiredOf(contents: ArchiveContents, { system, keepMs, nowMs }: 
   const lost = losses.flatMap(({ lastMs, isDeleted }) => (isDeleted ? [] : periodBefore(lastMs, contents)));
   const isSpared = (fromMs: number, toMs = fromMs): boolean =>
     [...spared, ...lost].some((period) => period.fromMs <= toMs && fromMs <= period.toMs);
-  const histories = new Histories(contents);
+  const histories = new ReplicationHistoryTree(contents);
   const summaries = (staying: readonly Manifest[]): Summary[] => {
     const kept = [...contents.manifests.filter(isKept), ...staying];
     const sinceMs = horizonsMs.get(system)?.any ?? 0;
@@ -157,7 +162,7 @@ function periodBefore(atMs: number, contents: ArchiveContents): Window {
 function horizonOf(contents: ArchiveContents, cutoffMs: number): number {
   const oldestMs = restorePointAtOrBefore(timelineOf(contents), cutoffMs);
   if (oldestMs === null) return 0;
-  const histories = new Histories(contents);
+  const histories = new ReplicationHistoryTree(contents);
   let horizonMs = oldestMs;
   for (const { fromMs, toMs, ends } of restorableSpans(contents, histories)) {
     for (const end of toMs < oldestMs ? [] : ends) {

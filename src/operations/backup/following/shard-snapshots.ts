@@ -9,8 +9,8 @@ import { originOf } from '../location-ownership.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
 import { beginShardSnapshot, storeUnfiltered } from '../taking/snapshot-source.js';
 import { slotsOf } from '../taking/source-identity.js';
-import type { AccessRecorder } from './access-recorder.js';
-import type { FollowerContext } from './context.js';
+import type { AclAndConfigRecorder } from './acl-and-config-recorder.js';
+import type { FollowerContext } from './continuous-backup-context.js';
 
 /** A snapshot costs a stock server a fork, so failed attempts back off. */
 const FIRST_RETRY_MS = 1000;
@@ -32,7 +32,7 @@ export class ShardSnapshots {
   constructor(
     private readonly context: FollowerContext,
     private readonly system: string,
-    private readonly access: AccessRecorder,
+    private readonly access: AclAndConfigRecorder,
     private readonly onStored: (manifest: Manifest) => void,
   ) {}
 

@@ -1,7 +1,7 @@
 /** The part of a checkpoint that stands for shards whose masters do not answer: their last archived states. Pure. */
 import type { DatasetIdentity, ShardPosition } from '../../../replication/dataset/identity.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
-import type { Histories } from '../format/histories.js';
+import type { ReplicationHistoryTree } from '../format/replication-history-tree.js';
 import type { ShardState, Silence, SlotRanges, Summary } from '../format/types.js';
 import { isSameDeployment } from '../location-ownership.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
@@ -25,7 +25,7 @@ export function lastArchived(
   slots: SlotRanges,
   source: DatasetIdentity,
   summaries: readonly Summary[],
-  histories: Histories,
+  histories: ReplicationHistoryTree,
 ): SilentShards {
   const span = summaries.flatMap(({ spans }) => spans).findLast(({ identity }) => identity !== undefined);
   const wanted = slotSetOf(slots);

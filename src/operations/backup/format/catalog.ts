@@ -1,11 +1,11 @@
 /** Reads the catalog of a backup location: its manifests, its indexes, and the headers of the segments without an index. */
 import type { Platform } from '../../../base/platform/platform.js';
-import { UNLISTED } from '../../../base/platform/storage.js';
+import { UNLISTED } from '../../../base/platform/backup-storage.js';
 import { BackupError, hasCode } from '../errors.js';
-import { inParallel } from '../../../base/platform/in-parallel.js';
+import { inParallel } from '../../../base/platform/concurrent-map.js';
 import type { BackupLocation } from '../backup-location.js';
 import { encodeDocument, readDocument } from './documents.js';
-import type { ArchiveContents } from './histories.js';
+import type { ArchiveContents } from './replication-history-tree.js';
 import {
   ARCHIVE_NAME,
   INDEX_NAME,
@@ -18,9 +18,9 @@ import {
   snapshotName,
   SNAPSHOTS,
 } from './object-names.js';
-import { readSegment } from './segments.js';
+import { readSegment } from './replication-stream-segments.js';
 import { checkSize, readManifest, snapshotsOf } from './snapshots.js';
-import { summaryOf } from './summaries.js';
+import { summaryOf } from './segment-summaries.js';
 import type { Archive, Manifest, SourceDescription, Summary } from './types.js';
 
 export const MAX_CONCURRENT_READS = 16;

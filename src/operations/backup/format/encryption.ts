@@ -2,7 +2,7 @@
  * The data of an archive may be files of age. The documents stay readable, and name the public keys as `recipients`. Their sizes and
  * checksums are those of the encrypted bytes, because the checksum of a short write would let others guess it.
  */
-import { CipherError } from '../../../base/platform/storage.js';
+import { CipherError } from '../../../base/platform/backup-storage.js';
 import { BackupError } from '../errors.js';
 import type { BackupLocation } from '../backup-location.js';
 import { corrupt } from './documents.js';

@@ -4,7 +4,7 @@
  * Checkpoints come from the masters, so they are right however late the stream arrives. Between two checkpoints the arrival times refine
  * the offsets, unless slots are moving: only a checkpoint has each moving key exactly once.
  */
-import type { Histories } from './histories.js';
+import type { ReplicationHistoryTree } from './replication-history-tree.js';
 import type { Checkpoint, Mark, Piece, Position, ShardState, SlotRanges } from './types.js';
 
 export interface ShardCut {
@@ -15,7 +15,7 @@ export interface ShardCut {
 }
 
 export interface Evidence {
-  readonly histories: Histories;
+  readonly histories: ReplicationHistoryTree;
   /** The pieces of the stream that arrived around the point in time. */
   readonly pieces: readonly Piece[];
   readonly marks: readonly Mark[];
@@ -79,7 +79,7 @@ function refined(
   return Math.min(offset, end.offset, histories.sharedUntil(shard.replid, end.replid));
 }
 
-function isIn(histories: Histories, mark: Mark, { replid }: Position): boolean {
+function isIn(histories: ReplicationHistoryTree, mark: Mark, { replid }: Position): boolean {
   return histories.sharedUntil(replid, mark.replid) > mark.offset;
 }
 

@@ -1,15 +1,15 @@
 /** Finds the snapshots and the pieces of the stream that make up the data at a point in time. */
 import type { DatasetLabel } from '../../../replication/dataset/identity.js';
 import { BackupError } from '../errors.js';
-import { inParallel } from '../../../base/platform/in-parallel.js';
+import { inParallel } from '../../../base/platform/concurrent-map.js';
 import type { BackupLocation } from '../backup-location.js';
 import { MAX_CONCURRENT_READS, readListed, type Catalog, type Problem } from './catalog.js';
 import { cutAt, type ShardCut } from './point-in-time-offsets.js';
-import { Histories, type Step } from './histories.js';
+import { ReplicationHistoryTree, type Step } from './replication-history-tree.js';
 import { SEGMENT_NAME, SEGMENTS } from './object-names.js';
-import { readPiece, readSegment, type Segment, type StoredPiece } from './segments.js';
+import { readPiece, readSegment, type Segment, type StoredPiece } from './replication-stream-segments.js';
 import { snapshotsOf, type StoredSnapshot } from './snapshots.js';
-import { restorePointAtOrBefore, restorableSpans, timelineOf, type Gap } from './timeline.js';
+import { restorePointAtOrBefore, restorableSpans, timelineOf, type Gap } from './restore-point-timeline.js';
 import type { Silence, SlotRanges, Summary } from './types.js';
 
 /** One dataset to restore: load the snapshot, apply the steps as a replica would, and keep the keys of the slots. */
@@ -66,7 +66,7 @@ export async function planRestore(
     return { atMs, gap, parts, access: backup.access?.id, label: backup.identity?.label ?? null };
   }
 
-  const histories = new Histories(catalog);
+  const histories = new ReplicationHistoryTree(catalog);
   const segments = new SegmentReader(location, catalog, atMs);
   const span = restorableSpans(catalog, histories).find(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
   const near = await segments.of(({ spans }) =>

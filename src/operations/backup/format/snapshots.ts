@@ -7,7 +7,7 @@ import { RestoreError } from '../restoring/errors.js';
 import { corrupt, encodeDocument, readDocument } from './documents.js';
 import { decrypted } from './encryption.js';
 import { manifestName, snapshotName } from './object-names.js';
-import { MarkerSearch } from './restore-marker.js';
+import { MarkerSearch } from './incomplete-restore-marker.js';
 import type { Manifest, SnapshotFile } from './types.js';
 
 export interface StoredSnapshot extends SnapshotFile {

@@ -19,7 +19,7 @@ const pairs = v.array(v.strictTuple([count, count]));
 /** The public keys for which the stored bytes are encrypted. */
 const recipients = v.optional(texts);
 
-/** Releases before 0.7.0 wrote none; see recorded-identity.ts. */
+/** Releases before 0.7.0 wrote none; see backup-dataset-identity.ts. */
 const identity = v.optional(identityShape);
 
 /** The first and the last slot of each range. */

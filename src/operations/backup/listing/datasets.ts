@@ -3,10 +3,10 @@ import { shortId, type DatasetIdentity } from '../../../replication/dataset/iden
 import { counted } from '../../../base/text/format.js';
 import { hasCode } from '../errors.js';
 import { readCatalog } from '../format/catalog.js';
-import { lossesOf, stagesOf, type Loss } from '../format/lineage.js';
+import { lossesOf, stagesOf, type Loss } from '../format/dataset-lineage.js';
 import type { SlotRanges } from '../format/types.js';
 import type { BackupLocation } from '../backup-location.js';
-import { formatRestorePoint } from './overview.js';
+import { formatRestorePoint } from './restore-point-overview.js';
 
 export interface ArchivedDataset {
   readonly identity: DatasetIdentity;

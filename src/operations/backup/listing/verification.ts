@@ -6,15 +6,15 @@ import { expectStorageResponds, MAX_CONCURRENT_READS, type Catalog } from '../fo
 import { canRead } from '../format/encryption.js';
 import { manifestName, SEGMENT_NAME, SEGMENTS, snapshotName, SNAPSHOTS } from '../format/object-names.js';
 import { planRestore, type PlanPart } from '../format/restore-plan.js';
-import { readSegment, readStoredPiece } from '../format/segments.js';
+import { readSegment, readStoredPiece } from '../format/replication-stream-segments.js';
 import { readSnapshot, readStoredSnapshot, type StoredSnapshot } from '../format/snapshots.js';
-import { inParallel } from '../../../base/platform/in-parallel.js';
+import { inParallel } from '../../../base/platform/concurrent-map.js';
 import type { BackupLocation } from '../backup-location.js';
 import { replay } from '../restoring/archive-source.js';
 import { walkPart } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
 import { decode } from '../restoring/target-checks.js';
-import type { Overview } from './overview.js';
+import type { Overview } from './restore-point-overview.js';
 
 export class Verification {
   readonly problems = new Set<string>();

@@ -1,16 +1,16 @@
 /** Ends a target's incomplete restores without using their backups. */
 import type { Platform } from '../../../base/platform/platform.js';
-import { isEntireDataset, type RestoreMark } from '../../../instance/migration/restore-marks.js';
-import { MARKER_KEY } from '../format/restore-marker.js';
-import { findMasters } from '../taking/masters.js';
+import { isEntireDataset, type RestoreMark } from '../../../instance/migration/incomplete-restore-markers.js';
+import { MARKER_KEY } from '../format/incomplete-restore-marker.js';
+import { findMasters } from '../taking/source-masters.js';
 import { slotSetOf } from '../slot-owners.js';
 import { closing } from './restore-retries.js';
 import { RestoreError } from './errors.js';
-import { Masters, type Master, type RestoreTarget } from './masters.js';
+import { TargetMasters, type Master, type RestoreTarget } from './target-masters.js';
 import { STAGING_PREFIX } from './missing-key-sender.js';
 import { waitForReplicas } from './replica-wait.js';
 import { countKeys, scanKeys } from './target-checks.js';
-import { marksOf, setMarks } from './target-guard.js';
+import { marksOf, setMarks } from './target-access-guard.js';
 import { textOf } from './target-link.js';
 
 export interface Abandonment {
@@ -28,7 +28,7 @@ export async function abandonRestore(
   outcome: 'discard' | 'serve',
 ): Promise<Abandonment> {
   return await closing(await findMasters(platform, target), async (finder) =>
-    closing(await Masters.open(finder, target), async (masters) => {
+    closing(await TargetMasters.open(finder, target), async (masters) => {
       const marks = marksOf(masters);
       const markerLink = target.slots === undefined ? masters.linkOf(MARKER_KEY) : null;
       if (marks.length === 0) {

@@ -8,14 +8,14 @@ import { counted } from '../../../base/text/format.js';
 import { decodeAccess, findAccess } from '../format/users-and-settings.js';
 import { readRestorable, type Catalog } from '../format/catalog.js';
 import { expectKey } from '../format/encryption.js';
-import { Holds } from '../format/holds.js';
-import { lossesOf, stagesOf } from '../format/lineage.js';
-import { writeNote } from '../format/notes.js';
-import { MARKER_KEY } from '../format/restore-marker.js';
+import { RetentionHolds } from '../format/retention-holds.js';
+import { lossesOf, stagesOf } from '../format/dataset-lineage.js';
+import { writeNote } from '../format/marker-objects.js';
+import { MARKER_KEY } from '../format/incomplete-restore-marker.js';
 import { ARCHIVE_NAME, idIn, snapshotName } from '../format/object-names.js';
 import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
 import { readSnapshot } from '../format/snapshots.js';
-import { restorePointAtOrBefore, timelineOf } from '../format/timeline.js';
+import { restorePointAtOrBefore, timelineOf } from '../format/restore-point-timeline.js';
 import {
   emptyText,
   formatRestorePoint,
@@ -23,14 +23,14 @@ import {
   suddenlyEmpty,
   unownedSlotsText,
   unreachableUntilMs,
-} from '../listing/overview.js';
+} from '../listing/restore-point-overview.js';
 import { formatSlots } from '../listing/datasets.js';
 import { isSameDeployment } from '../location-ownership.js';
 import type { BackupLocation } from '../backup-location.js';
 import { slotSetOf, storedRanges } from '../slot-owners.js';
 import type { Dataset, DatasetPart, Source } from './dataset.js';
 import { RestoreError } from './errors.js';
-import type { ReplayedServer } from './replayed-server.js';
+import type { ReplayServer } from './replay-server.js';
 
 /** A follower is at most five seconds behind. A restore to a more recent time waits this long for it. */
 const FOLLOWER_WAIT_MS = 10_000;
@@ -49,7 +49,7 @@ export function archiveSource(
   isHolding = false,
 ): Source {
   let mayExpire = false;
-  const holds = new Holds(platform, location, (reason) => {
+  const holds = new RetentionHolds(platform, location, (reason) => {
     if (mayExpire) warn(`The backup cannot be protected from --keep during this restore: ${reason}`);
   });
   return {
@@ -215,7 +215,7 @@ function partOf(
   warn: Warn,
 ): DatasetPart {
   const { snapshot, steps } = part;
-  let replayed: Promise<ReplayedServer> | null = null;
+  let replayed: Promise<ReplayServer> | null = null;
   return {
     name: snapshotName(snapshot.id, snapshot.name),
     slots: part.slots === null ? null : slotSetOf(part.slots),
@@ -234,11 +234,11 @@ export async function replay(
   { snapshot, steps }: PlanPart,
   timeMs: number,
   warn: Warn,
-): Promise<ReplayedServer> {
+): Promise<ReplayServer> {
   // A restore without a stream does not load the code of a server.
-  const { ReplayedServer } = await import('./replayed-server.js');
+  const { ReplayServer } = await import('./replay-server.js');
   const name = snapshotName(snapshot.id, snapshot.name);
-  const server = new ReplayedServer(name, timeMs, random);
+  const server = new ReplayServer(name, timeMs, random);
   await server.load(() => readSnapshot(location, snapshot));
   await server.apply(readSteps(location, steps));
   if (server.errorCount > 0)

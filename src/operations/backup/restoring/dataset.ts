@@ -9,8 +9,8 @@ import {
   type RawEntry,
 } from '../../../engine/persistence/rdb/entry-scanner.js';
 import type { SlotSet } from '../../../cluster/view/slots.js';
-import { isMarker } from '../format/restore-marker.js';
-import type { Loss } from '../format/lineage.js';
+import { isMarker } from '../format/incomplete-restore-marker.js';
+import type { Loss } from '../format/dataset-lineage.js';
 import type { DatasetIdentity, DatasetLabel } from '../../../replication/dataset/identity.js';
 import type { Access } from '../format/types.js';
 import { RestoreError } from './errors.js';

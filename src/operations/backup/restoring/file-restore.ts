@@ -4,7 +4,7 @@ import { RawWriter } from '../../../engine/persistence/rdb/raw-writer.js';
 import { writeFunction } from '../../../engine/persistence/rdb/writer.js';
 import { maxOf } from '../../../base/platform/arrays.js';
 import type { FileHandle } from '../../../base/platform/platform.js';
-import { PRIVATE_FILE_MODE, type StoragePlatform } from '../../../base/platform/storage.js';
+import { PRIVATE_FILE_MODE, type StoragePlatform } from '../../../base/platform/backup-storage.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import {
   removeLeftovers,
@@ -15,7 +15,7 @@ import {
 import { dialectOf } from '../../../data/rdb/dialect.js';
 import { DEFAULT_RDB_VERSION } from '../../../data/rdb/format.js';
 import { magicOf } from '../../../data/rdb/magic.js';
-import { versionOf } from '../../../engine/persistence/rdb/conversion.js';
+import { versionOf } from '../../../engine/persistence/rdb/value-conversion.js';
 import { asChecked, Contents, walk } from './dataset.js';
 import { RestoreError, unfit } from './errors.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';

@@ -7,12 +7,12 @@ import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { CommandWriter } from '../../../base/resp/command-writer.js';
 import { slotOfRange } from '../../../base/resp/key-slot.js';
 import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
-import { versionOf, type Conversion } from '../../../engine/persistence/rdb/conversion.js';
+import { versionOf, type ValueConversion } from '../../../engine/persistence/rdb/value-conversion.js';
 import type { Visitor } from './dataset.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
-import { withinLimit } from './long-arguments.js';
+import { withinLimit } from './oversized-arguments.js';
 import type { TargetLink } from './target-link.js';
-import type { Masters } from './masters.js';
+import type { TargetMasters } from './target-masters.js';
 
 /** A string up to this length shares an MSET with others. */
 const MAX_PLAIN_BYTES = 4096;
@@ -111,8 +111,8 @@ export class KeyEncoder {
   /** @param outputs one for each master, with database 0 selected */
   constructor(
     outputs: readonly CommandOutput[],
-    slotMap: Pick<Masters, 'isCluster' | 'indexBySlot'>,
-    protected readonly conversion: Conversion,
+    slotMap: Pick<TargetMasters, 'isCluster' | 'indexBySlot'>,
+    protected readonly conversion: ValueConversion,
     protected readonly maxArgumentBytes = Infinity,
   ) {
     this.pipelines = outputs.map((output) => new Pipeline(output));
@@ -184,8 +184,8 @@ export class KeyEncoder {
 
 export class KeySender extends KeyEncoder implements Visitor {
   constructor(
-    private readonly masters: Masters,
-    conversion: Conversion,
+    private readonly masters: TargetMasters,
+    conversion: ValueConversion,
     private readonly onProgress: () => void,
     maxArgumentBytes?: number,
   ) {

@@ -6,9 +6,9 @@ import type { ByteRange } from '../../../base/resp/byte-range.js';
 import type { BytesSet } from '../../../base/resp/bytes-map.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
-import type { Conversion } from '../../../engine/persistence/rdb/conversion.js';
+import type { ValueConversion } from '../../../engine/persistence/rdb/value-conversion.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
-import { MARKER_KEY } from '../format/restore-marker.js';
+import { MARKER_KEY } from '../format/incomplete-restore-marker.js';
 import {
   isLongString,
   isSentPlain,
@@ -17,8 +17,8 @@ import {
   type CommandOutput,
   type Pipeline,
 } from './key-sender.js';
-import { withinLimit } from './long-arguments.js';
-import type { Masters } from './masters.js';
+import { withinLimit } from './oversized-arguments.js';
+import type { TargetMasters } from './target-masters.js';
 import { textOf } from './target-link.js';
 
 export const STAGING_PREFIX = `${MARKER_KEY}:staging:`;
@@ -33,8 +33,8 @@ export class MissingKeySender extends KeySender {
 
   /** @param skipped keys that are known to exist, and whose staging copies would take much memory */
   constructor(
-    masters: Masters,
-    conversion: Conversion,
+    masters: TargetMasters,
+    conversion: ValueConversion,
     private readonly skipped: BytesSet,
     onProgress: () => void,
     maxArgumentBytes: number,

@@ -1,9 +1,9 @@
 /** RDB files as the source of a restore. Several files are merged, as those of the shards of a cluster. */
 import { SlotSet } from '../../../cluster/view/slots.js';
-import { fileBlocks } from '../../check/file-blocks.js';
+import { fileBlocks } from '../../check/file-block-io.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { isError } from '../../../base/platform/is-error.js';
-import type { StoragePlatform } from '../../../base/platform/storage.js';
+import type { StoragePlatform } from '../../../base/platform/backup-storage.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { BytesMap } from '../../../base/resp/bytes-map.js';

@@ -1,10 +1,10 @@
 /** Waits until the replicas of a master have the data of a restore. Until then a failover could lose them. */
 import { counted } from '../../../base/text/format.js';
-import { listedReplicas } from '../../../client/reply-text.js';
+import { listedReplicas } from '../../../client/printable-text.js';
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { RestoreError } from './errors.js';
-import { expectSameHistory, type Master } from './masters.js';
+import { expectSameHistory, type Master } from './target-masters.js';
 import { textOf } from './target-link.js';
 
 const ROUND_MS = 1000;

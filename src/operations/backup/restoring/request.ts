@@ -1,6 +1,6 @@
 /** The input and the result of a restore, whatever its target. */
 import type { SlotSet } from '../../../cluster/view/slots.js';
-import type { AccessReport } from './access-plan.js';
+import type { AccessReport } from './acl-and-config-plan.js';
 import type { Contents, Source } from './dataset.js';
 
 export interface RestoreRequest {

@@ -2,7 +2,7 @@
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { RestoreError } from './errors.js';
-import { Masters, type MasterFinder, type RestoreTarget } from './masters.js';
+import { TargetMasters, type MasterFinder, type RestoreTarget } from './target-masters.js';
 import type { RestoreObserver } from './request.js';
 
 const MAX_ATTEMPTS = 5;
@@ -21,13 +21,13 @@ export class RestoreRetries {
    * Connects to the current masters, and waits for those that are unreachable.
    * @throws RestoreError
    */
-  async open(firstPauseMs = 0): Promise<Masters> {
+  async open(firstPauseMs = 0): Promise<TargetMasters> {
     const { clock, timers } = this.platform;
     const endMs = clock.monotonicMs() + RETRY_LIMIT_MS;
     for (let pauseMs = firstPauseMs; ; pauseMs = RETRY_PAUSE_MS) {
       await delay(timers, pauseMs);
       try {
-        return await Masters.open(this.finder, this.target);
+        return await TargetMasters.open(this.finder, this.target);
       } catch (error) {
         if (!isTransient(error) || clock.monotonicMs() > endMs) throw error;
       }
@@ -39,8 +39,8 @@ export class RestoreRetries {
    * @param onFailure receives the error of the last attempt
    */
   async run<Result>(
-    first: Masters,
-    write: (masters: Masters) => Promise<Result>,
+    first: TargetMasters,
+    write: (masters: TargetMasters) => Promise<Result>,
     onFailure?: (error: unknown) => Promise<void>,
   ): Promise<Result> {
     let masters = first;

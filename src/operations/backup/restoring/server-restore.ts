@@ -7,20 +7,26 @@
  */
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { counted } from '../../../base/text/format.js';
-import { listedReplicas } from '../../../client/reply-text.js';
+import { listedReplicas } from '../../../client/printable-text.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
 import { maxOf } from '../../../base/platform/arrays.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { BackupError, hasCode } from '../errors.js';
-import { findMasters } from '../taking/masters.js';
-import { MARKER_KEY } from '../format/restore-marker.js';
-import { AccessRestore, wantedAccess } from './access-restore.js';
+import { findMasters } from '../taking/source-masters.js';
+import { MARKER_KEY } from '../format/incomplete-restore-marker.js';
+import { AclAndConfigRestore, wantedAccess } from './acl-and-config-restore.js';
 import { RestoreRetries, closing } from './restore-retries.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
 import { RestoreError } from './errors.js';
 import { KeySender } from './key-sender.js';
 import { textOf, type TargetLink } from './target-link.js';
-import { Masters, untilFreed, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
+import {
+  TargetMasters,
+  untilFreed,
+  type Master,
+  type MasterFinder,
+  type RestoreTarget,
+} from './target-masters.js';
 import { waitForReplicas } from './replica-wait.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
 import {
@@ -38,7 +44,7 @@ import {
   scanKeys,
   TargetRequirements,
 } from './target-checks.js';
-import { marksOf, TargetGuard } from './target-guard.js';
+import { marksOf, TargetAccessGuard } from './target-access-guard.js';
 import {
   checkCommands,
   checkDatasetKeys,
@@ -65,9 +71,9 @@ export class ServerRestore {
   hasWritten = false;
   /** Whether the target is known to have the marker after a failure. */
   isMarked = false;
-  guard: TargetGuard | null = null;
+  guard: TargetAccessGuard | null = null;
   private readonly selection: Selection;
-  private access: AccessRestore | null = null;
+  private access: AclAndConfigRestore | null = null;
 
   constructor(
     private readonly platform: Platform,
@@ -87,7 +93,7 @@ export class ServerRestore {
   private async checkAndWrite(finder: MasterFinder): Promise<RestoreResult> {
     const { request, observer } = this;
     const [marker, versions, limits, first] = await closing(
-      await Masters.open(finder, this.target),
+      await TargetMasters.open(finder, this.target),
       async (masters) =>
         [
           (await readMarker(masters)) ||
@@ -101,7 +107,7 @@ export class ServerRestore {
     );
     const dataset = await this.openDataset(marker);
     const access = await wantedAccess(dataset, request, observer);
-    this.access = access && new AccessRestore(finder.servers, this.platform.hash, access, request);
+    this.access = access && new AclAndConfigRestore(finder.servers, this.platform.hash, access, request);
     const markerText = this.markerOf(dataset) + this.patternSuffix;
     // Earlier releases wrote no suffix.
     const isRepeated = marker === markerText || marker === this.markerOf(dataset);
@@ -131,7 +137,7 @@ export class ServerRestore {
       if (needsEmptyTarget) refuseData(present, request.pattern);
       await this.access?.check(masters.all[0]);
       const text = stays ? marker : markerText;
-      const guard = (this.guard = new TargetGuard(this.platform, {
+      const guard = (this.guard = new TargetAccessGuard(this.platform, {
         id: this.platform.random.hex(16),
         source: bytesFromText(request.source.name),
         content: markerText,
@@ -208,7 +214,11 @@ export class ServerRestore {
     });
   }
 
-  private async checkRights(masters: Masters, dataset: Dataset, needs: TargetRequirements): Promise<void> {
+  private async checkRights(
+    masters: TargetMasters,
+    dataset: Dataset,
+    needs: TargetRequirements,
+  ): Promise<void> {
     const { pattern, replaces } = this.request;
     if (replaces) needs.addCommand(...(pattern === null ? ['FLUSHALL', '?'] : ['UNLINK', SOME_KEY]));
     const always = [
@@ -224,7 +234,7 @@ export class ServerRestore {
   }
 
   /** The target's current data, without the marker of an interrupted restore. */
-  private async presentData(masters: Masters): Promise<PresentData> {
+  private async presentData(masters: TargetMasters): Promise<PresentData> {
     const { pattern } = this.request;
     let keys = pattern === null && (await readMarker(masters)) !== '' ? -1 : 0;
     const add = (count: number): void => void (keys += count);
@@ -250,7 +260,7 @@ export class ServerRestore {
   /** Sets the marker again, because an eviction or a flush may have removed it. Resolves to whether the target has one. */
   private async markAgain(finder: MasterFinder, marker: string): Promise<boolean> {
     try {
-      return await closing(await Masters.open(finder, this.target), async (masters) => {
+      return await closing(await TargetMasters.open(finder, this.target), async (masters) => {
         await masters.linkOf(MARKER_KEY).request(['SET', MARKER_KEY, marker, 'NX']);
         return (await readMarker(masters)) !== '';
       });
@@ -263,8 +273,8 @@ export class ServerRestore {
 
   /** A restore that is refused before its first write leaves the target serving. */
   private async begin(
-    masters: Masters,
-    guard: TargetGuard,
+    masters: TargetMasters,
+    guard: TargetAccessGuard,
     dataset: Dataset,
     marker: string,
     contents: Contents,
@@ -286,7 +296,7 @@ export class ServerRestore {
   }
 
   private async write(
-    masters: Masters,
+    masters: TargetMasters,
     dataset: Dataset,
     { contents, conversion, lifetimes, maxArgumentBytes }: TargetRequirements,
     { text: marker, stays }: Marker,
@@ -323,7 +333,7 @@ export class ServerRestore {
   }
 
   /** Sets the marker and the functions, and deletes the keys that are replaced. */
-  private async prepare(masters: Masters, marker: string, contents: Contents): Promise<void> {
+  private async prepare(masters: TargetMasters, marker: string, contents: Contents): Promise<void> {
     const { pattern, replaces } = this.request;
     const markerLink = masters.linkOf(MARKER_KEY);
     const setMarker = () => markerLink.call('SET', MARKER_KEY, marker);
@@ -374,7 +384,11 @@ export class ServerRestore {
  * Starts a new dataset branch in a group whose data are being replaced, so that its later backups are not mistaken for successors of the
  * earlier ones.
  */
-async function startBranch(masters: Masters, branch: string | undefined, { label }: Dataset): Promise<void> {
+async function startBranch(
+  masters: TargetMasters,
+  branch: string | undefined,
+  { label }: Dataset,
+): Promise<void> {
   if (branch === undefined) return;
   const origin = label === undefined || label === null ? [] : [label.id, label.branch.id];
   await masters.each(async ({ link, info }) => {
@@ -388,7 +402,7 @@ async function startBranch(masters: Masters, branch: string | undefined, { label
  * Whether the group is waiting for its data. A new branch ends that wait, so it is started last, and an abandoned restore leaves the group
  * waiting.
  */
-function isWithheld({ all }: Masters): boolean {
+function isWithheld({ all }: TargetMasters): boolean {
   return all.some(({ info }) => info.get('dataset_withheld') === '1');
 }
 
@@ -397,7 +411,7 @@ function isFault(error: unknown): error is RestoreError | BackupError {
 }
 
 /** Empty without a marker. */
-async function readMarker(masters: Masters): Promise<string> {
+async function readMarker(masters: TargetMasters): Promise<string> {
   return textOf(await masters.linkOf(MARKER_KEY).call('GET', MARKER_KEY));
 }
 

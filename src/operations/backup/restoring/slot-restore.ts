@@ -8,14 +8,20 @@ import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
 import type { SlotSet } from '../../../cluster/view/slots.js';
-import { formatRestorePoint } from '../listing/overview.js';
-import { findMasters } from '../taking/masters.js';
+import { formatRestorePoint } from '../listing/restore-point-overview.js';
+import { findMasters } from '../taking/source-masters.js';
 import { storedRanges } from '../slot-owners.js';
 import { RestoreRetries, closing } from './restore-retries.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
 import { unfit } from './errors.js';
-import { lossToRepair, lostSlots } from './lost-data.js';
-import { Masters, untilFreed, type Master, type MasterFinder, type RestoreTarget } from './masters.js';
+import { lossToRepair, lostSlots } from './data-loss-check.js';
+import {
+  TargetMasters,
+  untilFreed,
+  type Master,
+  type MasterFinder,
+  type RestoreTarget,
+} from './target-masters.js';
 import { MissingKeySender, STAGING_PREFIX } from './missing-key-sender.js';
 import { waitForReplicas } from './replica-wait.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
@@ -33,7 +39,7 @@ import {
   refuseEvictions,
   scanKeys,
 } from './target-checks.js';
-import { TargetGuard } from './target-guard.js';
+import { TargetAccessGuard } from './target-access-guard.js';
 import { textOf, type TargetLink } from './target-link.js';
 import {
   checkCommands,
@@ -58,7 +64,7 @@ export class SlotRestore {
   /** Whether the target may have been changed. */
   hasWritten = false;
   readonly isMarked = false;
-  guard: TargetGuard | null = null;
+  guard: TargetAccessGuard | null = null;
   private readonly target: RestoreTarget;
   private readonly selection: Selection;
 
@@ -83,7 +89,7 @@ export class SlotRestore {
 
   private async checkAndWrite(finder: MasterFinder): Promise<RestoreResult> {
     const { request, observer, selection } = this;
-    const needs = await closing(await Masters.open(finder, this.target), async (masters) => {
+    const needs = await closing(await TargetMasters.open(finder, this.target), async (masters) => {
       const versions = await acceptedVersions(masters);
       const { payloadBytes, argumentBytes } = await sizeLimitsOf(masters);
       return new TargetRequirements(versions, true, selection.nowMs, undefined, payloadBytes, argumentBytes);
@@ -101,7 +107,7 @@ export class SlotRestore {
       await masters.each(({ link }) => this.scan(link, ({ length }) => (presentKeys += length)));
       const overlap = await this.findOverlap(masters, request.replaces || presentKeys === 0 ? null : dataset);
       await masters.each((master) => this.checkMemory(masters, master, needs, overlap));
-      const guard = (this.guard = new TargetGuard(this.platform, {
+      const guard = (this.guard = new TargetAccessGuard(this.platform, {
         id: this.platform.random.hex(16),
         source: bytesFromText(request.source.name),
         content: `${dataset.timeMs ?? '-'} ${dataset.identity}`,
@@ -146,12 +152,16 @@ export class SlotRestore {
   }
 
   /** Records that the loss is repaired. A later restore of these slots then uses the latest restore point again. */
-  private async settle(masters: Masters, { losses = [], timeMs, settle }: Dataset): Promise<void> {
+  private async settle(masters: TargetMasters, { losses = [], timeMs, settle }: Dataset): Promise<void> {
     const loss = losses.find((each) => each.lastMs === timeMs && lostSlots(each).isSubsetOf(this.slots));
     if (loss !== undefined && this.request.pattern === null) await settle?.(loss, masters.identity);
   }
 
-  private async checkRights(masters: Masters, dataset: Dataset, needs: TargetRequirements): Promise<void> {
+  private async checkRights(
+    masters: TargetMasters,
+    dataset: Dataset,
+    needs: TargetRequirements,
+  ): Promise<void> {
     // At this point `needs.commands` has only the commands of values that take several commands.
     if (needs.commands.size > 0) needs.addCommand('RENAMENX', SOME_KEY, SOME_KEY);
     if (needs.contents.functions.size > 0) needs.addCommand('FUNCTION', 'RESTORE', '');
@@ -166,7 +176,7 @@ export class SlotRestore {
   }
 
   /** @param dataset null if the target will have none of its keys */
-  private async findOverlap(masters: Masters, dataset: Dataset | null): Promise<Overlap> {
+  private async findOverlap(masters: TargetMasters, dataset: Dataset | null): Promise<Overlap> {
     const overlap: Overlap = { keys: 0, largeKeys: new BytesSet(), missingShares: new Map() };
     if (dataset === null) return overlap;
     const tallies = new Map(
@@ -200,7 +210,7 @@ export class SlotRestore {
   }
 
   private checkMemory(
-    masters: Masters,
+    masters: TargetMasters,
     master: Master,
     { memory }: TargetRequirements,
     overlap: Overlap,
@@ -214,7 +224,7 @@ export class SlotRestore {
 
   /** Resolves to the number of keys that the masters had already. */
   private async write(
-    masters: Masters,
+    masters: TargetMasters,
     dataset: Dataset,
     needs: TargetRequirements,
     overlap: Overlap,

@@ -1,6 +1,6 @@
 /** The checks before a restore changes anything: the dataset is intact, and the masters can hold it. */
 import { keyCountIn, keyCountsIn, type InfoFields } from '../../../client/info.js';
-import { FENCE } from '../../../instance/administration/harmful-values.js';
+import { FENCE } from '../../../instance/administration/unsafe-config-values.js';
 import { counted, formatBytes } from '../../../base/text/format.js';
 import { withFooter } from '../../../engine/persistence/rdb/dump-payload.js';
 import { NEWEST_CLASSIC_VERSION, VALKEY_VERSION } from '../../../data/rdb/dialect.js';
@@ -10,19 +10,19 @@ import { ByteRange } from '../../../base/resp/byte-range.js';
 import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { SlotSet } from '../../../cluster/view/slots.js';
-import type { Args } from '../taking/servers.js';
-import { Conversion, isForeign, withValue } from '../../../engine/persistence/rdb/conversion.js';
-import { MARKER_KEY } from '../format/restore-marker.js';
+import type { Args } from '../taking/source-connections.js';
+import { ValueConversion, isForeign, withValue } from '../../../engine/persistence/rdb/value-conversion.js';
+import { MARKER_KEY } from '../format/incomplete-restore-marker.js';
 import { Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { RestoreError, unfit } from './errors.js';
 import { isLongString, payloadOf, sentBytesOf } from './key-sender.js';
-import { checkLosses } from './lost-data.js';
+import { checkLosses } from './data-loss-check.js';
 import { MemoryEstimate } from './memory-estimate.js';
 import type { RestoreObserver, RestoreRequest } from './request.js';
 import { SOME_KEY, unusedKey } from './target-permissions.js';
 import { itemsOf, textOf, type TargetLink } from './target-link.js';
-import type { Master, Masters } from './masters.js';
+import type { Master, TargetMasters } from './target-masters.js';
 
 const SHARED_VERSIONS = [DEFAULT_RDB_VERSION, NEWEST_CLASSIC_VERSION, VALKEY_VERSION];
 const REDIS_VERSIONS = [12, 13, 14];
@@ -85,7 +85,7 @@ export class TargetRequirements {
   /** The longest string that is sent in pieces. A server limits its length like that of an argument. */
   maxJoinedBytes = 0;
   readonly lifetimes: Lifetimes;
-  readonly conversion: Conversion;
+  readonly conversion: ValueConversion;
 
   /** @param versions see {@link acceptedVersions} */
   constructor(
@@ -97,7 +97,7 @@ export class TargetRequirements {
     readonly maxArgumentBytes = Infinity,
   ) {
     this.lifetimes = new Lifetimes(nowMs);
-    this.conversion = new Conversion(versions, unfit, targetName, maxPayloadBytes);
+    this.conversion = new ValueConversion(versions, unfit, targetName, maxPayloadBytes);
   }
 
   add(entry: RawEntry): void {
@@ -237,7 +237,7 @@ export async function checkWritable({ link, slot }: Master): Promise<void> {
 }
 
 /** The masters' size limits, as far as they reveal them. */
-export async function sizeLimitsOf(masters: Masters): Promise<SizeLimits> {
+export async function sizeLimitsOf(masters: TargetMasters): Promise<SizeLimits> {
   const lowest = async (name: string): Promise<number> =>
     (await masters.each(({ link }) => settingOf(link, name))).reduce(
       (a, b) => Math.min(a, b || Infinity),
@@ -277,7 +277,7 @@ async function checkLength(link: TargetLink, bytes: number, unsplitBytes: number
 
 /** @param pattern the keys that the restore deletes or overwrites; null for all */
 export async function checkMemory(
-  masters: Masters,
+  masters: TargetMasters,
   { memory }: TargetRequirements,
   pattern: string | null,
 ): Promise<void> {
@@ -290,7 +290,7 @@ export async function checkMemory(
   );
 }
 
-export function keyBytesAt(masters: Masters, master: Master, memory: MemoryEstimate): number {
+export function keyBytesAt(masters: TargetMasters, master: Master, memory: MemoryEstimate): number {
   return memory.bytesAt(master.info, (slot) => masters.all[masters.indexBySlot[slot]] === master);
 }
 
@@ -343,7 +343,7 @@ export function decode(entry: RawEntry): void {
 }
 
 /** The versions of payloads that all masters accept. The attempts also show that each master takes writes. */
-export async function acceptedVersions(masters: Masters): Promise<number[]> {
+export async function acceptedVersions(masters: TargetMasters): Promise<number[]> {
   const lists = await masters.each(async (master) => {
     if (master.slot === -1) return SHARED_VERSIONS.concat(REDIS_VERSIONS);
     await refuseFenced(master);

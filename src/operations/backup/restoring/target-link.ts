@@ -6,7 +6,7 @@ import type { WireConnection } from '../../../client/wire/wire-connection.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { CommandWriter, encodeCommand } from '../../../base/resp/command-writer.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
-import { SECTIONS_REFUSED, type Servers, type Args } from '../taking/servers.js';
+import { SECTIONS_REFUSED, type SourceConnections, type Args } from '../taking/source-connections.js';
 import { RestoreError } from './errors.js';
 
 /** These errors end when a failover, a start or a slot move is over. */
@@ -43,7 +43,7 @@ export class TargetLink {
   }
 
   /** @throws BackupError */
-  static async open(servers: Servers, address: HostAndPort): Promise<TargetLink> {
+  static async open(servers: SourceConnections, address: HostAndPort): Promise<TargetLink> {
     return await servers.openDedicated(
       address,
       (connection) => new TargetLink(formatAddress(address), connection),

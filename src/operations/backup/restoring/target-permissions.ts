@@ -1,10 +1,10 @@
 /** Finds out whether the user of a restore may send its commands, and write its keys. Nothing here changes data. */
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
-import type { Args } from '../taking/servers.js';
-import { MARKER_KEY } from '../format/restore-marker.js';
+import type { Args } from '../taking/source-connections.js';
+import { MARKER_KEY } from '../format/incomplete-restore-marker.js';
 import { walk, type Dataset, type Selection } from './dataset.js';
-import type { Master, Masters } from './masters.js';
+import type { Master, TargetMasters } from './target-masters.js';
 import { textOf, type TargetLink } from './target-link.js';
 
 /** A placeholder for the key in a command that is only probed. */
@@ -51,7 +51,7 @@ export function checkKeys(link: TargetLink, keys: readonly string[]): Promise<vo
 }
 
 export async function checkDatasetKeys(
-  masters: Masters,
+  masters: TargetMasters,
   dataset: Dataset,
   selection: Selection,
 ): Promise<void> {

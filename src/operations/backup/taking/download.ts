@@ -3,9 +3,9 @@ import { transferSnapshot } from '../../../client/wire/snapshot-transfer.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import { BackupError } from '../errors.js';
 import type { Position } from '../format/types.js';
-import { openFollowerLink } from './follower-link.js';
+import { openFollowerLink } from './backup-replication-link.js';
 import type { ServerState } from './server-state.js';
-import { sourceError, type Servers } from './servers.js';
+import { sourceError, type SourceConnections } from './source-connections.js';
 
 /** The timeout for a stalled storage. It is limited because a replica may share the snapshot, and a stock server holds a fork for it. */
 const STALL_LIMIT_MS = 120_000;
@@ -22,7 +22,7 @@ export interface Download {
  * @throws BackupError
  */
 export async function beginDownload(
-  servers: Servers,
+  servers: SourceConnections,
   server: ServerState,
   signal: AbortSignal,
 ): Promise<Download> {

@@ -1,9 +1,9 @@
 /** Chooses the server of a shard that a backup reads from. */
 import { formatAddress } from '../../../client/address.js';
 import { delay } from '../../../base/platform/delay.js';
-import { successesOf } from './masters.js';
+import { successesOf } from './source-masters.js';
 import { hasLink, readServer, type ServerState } from './server-state.js';
-import type { Servers } from './servers.js';
+import type { SourceConnections } from './source-connections.js';
 
 const CATCH_UP_STEP_MS = 50;
 const CATCH_UP_STEPS = 20;
@@ -13,7 +13,7 @@ const CATCH_UP_STEPS = 20;
  * @param isUsable a further condition
  */
 export async function currentReplica(
-  servers: Servers,
+  servers: SourceConnections,
   master: ServerState,
   isUsable: (replica: ServerState) => boolean,
 ): Promise<ServerState | null> {

@@ -1,11 +1,11 @@
 /** The facts about a server that a backup needs, from INFO and CLUSTER NODES. */
-import { REVISION_SECTION } from '../../../instance/administration/access-origins.js';
+import { REVISION_SECTION } from '../../../instance/administration/acl-and-config-origins.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import { parseClusterNodes, type NodeView } from '../../../client/cluster-nodes.js';
 import { fieldsOfValue, infoFields, type InfoFields } from '../../../client/info.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import type { Position } from '../format/types.js';
-import { sourceError, type Servers } from './servers.js';
+import { sourceError, type SourceConnections } from './source-connections.js';
 
 export interface ServerState extends Position {
   readonly address: HostAndPort;
@@ -31,12 +31,12 @@ export const UNKNOWN_REPLID = '';
 const SECTIONS = ['server', 'replication', 'persistence', 'keyspace', 'dataset', REVISION_SECTION];
 const NODES = ['CLUSTER', 'NODES'];
 
-export async function readServer(servers: Servers, address: HostAndPort): Promise<ServerState> {
+export async function readServer(servers: SourceConnections, address: HostAndPort): Promise<ServerState> {
   const info = await servers.info(address, SECTIONS);
   return stateOf(servers, address, info.has('role') ? info : await servers.info(address, []));
 }
 
-export async function readNode(servers: Servers, address: HostAndPort): Promise<NodeState> {
+export async function readNode(servers: SourceConnections, address: HostAndPort): Promise<NodeState> {
   const read = async (): Promise<readonly Reply[]> => {
     const sections = servers.withoutSections.has(formatAddress(address)) ? [] : SECTIONS;
     const replies = await servers.pipeline(address, [['MULTI'], ['INFO', ...sections], NODES, ['EXEC']]);
@@ -82,7 +82,11 @@ export function mayBeReplaced({ isMaster, info }: ServerState): boolean {
   return isMaster && state !== undefined && (state !== 'leading' || info.get('durable_isolated') === '1');
 }
 
-function stateOf({ acceptsPartialInfo }: Servers, address: HostAndPort, info: InfoFields): ServerState {
+function stateOf(
+  { acceptsPartialInfo }: SourceConnections,
+  address: HostAndPort,
+  info: InfoFields,
+): ServerState {
   if (modeOf({ info }) === 'sentinel')
     throw sourceError(address, 'it is a sentinel. Specify it with --sentinel.');
   const [replid, offset] = [info.get('master_replid'), Number(info.get('master_repl_offset'))];

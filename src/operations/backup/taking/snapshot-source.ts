@@ -8,12 +8,12 @@ import { writeSnapshot } from '../format/snapshots.js';
 import type { SnapshotFile } from '../format/types.js';
 import type { BackupLocation } from '../backup-location.js';
 import { beginDownload, type Download } from './download.js';
-import { successesOf } from './masters.js';
+import { successesOf } from './source-masters.js';
 import { currentReplica } from './replica-choice.js';
 import type { ServerState } from './server-state.js';
-import { sourceError, type Servers } from './servers.js';
+import { sourceError, type SourceConnections } from './source-connections.js';
 import { identityOf } from './source-identity.js';
-import { withoutSessions } from './strip-sessions.js';
+import { withoutSessions } from './strip-proxy-sessions.js';
 
 const SAVE_POLL_MS = 200;
 /** The limit of snapshots to wait for, because each replica that joins may start one just before this one. */
@@ -33,7 +33,7 @@ export interface ShardSnapshot extends Download {
  * @throws BackupError
  */
 export async function beginShardSnapshot(
-  servers: Servers,
+  servers: SourceConnections,
   master: ServerState,
   tried: Set<string>,
   signal: AbortSignal,

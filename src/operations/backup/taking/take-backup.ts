@@ -7,23 +7,23 @@ import { isSameGroup } from '../../../replication/dataset/dataset-comparison.js'
 import { joinShards, type DatasetIdentity } from '../../../replication/dataset/identity.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
 import { hasCode, LocationFull } from '../errors.js';
-import { deleteExpired, removeUnfinished, versionsWarning } from '../following/maintenance.js';
+import { deleteExpired, removeUnfinished, versionsWarning } from '../following/archive-maintenance.js';
 import { encodeAccess } from '../format/users-and-settings.js';
 import { archiveClock } from '../format/archive-clock.js';
 import { openArchive, readCatalog, type Catalog } from '../format/catalog.js';
-import { Histories } from '../format/histories.js';
+import { ReplicationHistoryTree } from '../format/replication-history-tree.js';
 import { idOf, snapshotName } from '../format/object-names.js';
-import { MARKER_KEY } from '../format/restore-marker.js';
+import { MARKER_KEY } from '../format/incomplete-restore-marker.js';
 import { writeManifest, writeSnapshot } from '../format/snapshots.js';
 import type { Manifest, SnapshotFile } from '../format/types.js';
-import { emptyText, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
+import { emptyText, suddenlyEmpty, unownedSlotsText } from '../listing/restore-point-overview.js';
 import { claimLocation, foreignLocationError, originOf, type Claimant } from '../location-ownership.js';
 import { readAll, type BackupLocation } from '../backup-location.js';
 import { assignedSlots, settledSlots, storedRanges } from '../slot-owners.js';
-import { accessRevisionOf, NOT_BACKED_UP, readGroupAccess } from './group-access.js';
-import { successesOf, type Masters } from './masters.js';
+import { accessRevisionOf, NOT_BACKED_UP, readGroupAccess } from './acl-and-config-reader.js';
+import { successesOf, type Masters } from './source-masters.js';
 import { isNode, readNode, type NodeState, type ServerState } from './server-state.js';
-import { sourceError } from './servers.js';
+import { sourceError } from './source-connections.js';
 import { identityOf } from './source-identity.js';
 import { beginShardSnapshot, storeUnfiltered, type ShardSnapshot } from './snapshot-source.js';
 
@@ -134,7 +134,7 @@ export async function takeBackup(
 /** Refuses data that are older than the last backup. A replica whose link hangs looks current while its master does not respond. */
 function refuseOlderData(catalog: Catalog, states: readonly ServerState[]): void {
   for (const { address, replid, offset, isMaster } of states)
-    if (!isMaster && offset < (new Histories(catalog).endOf(replid) ?? 0))
+    if (!isMaster && offset < (new ReplicationHistoryTree(catalog).endOf(replid) ?? 0))
       throw sourceError(address, 'it is a replica that lacks writes which the backups have already');
 }
 
@@ -284,13 +284,13 @@ class Attempt {
   private async copyMovingSlots(assigned: SlotSet): Promise<void> {
     const left = assigned.difference(this.copiedSlots);
     if (left.size === 0) return;
-    const { MovingSlots } = await import('./moving-slots.js');
+    const { MigratingSlotCopier } = await import('./migrating-slot-copier.js');
     let count = 0;
     const store = async (bytes: Buffer, keys: number): Promise<void> => {
       const file = await writeSnapshot(this.location, this.id, `moving-${++count}.rdb`, [bytes]);
       this.files.push({ ...file, position: null, slots: storedRanges(left), keys });
     };
-    await new MovingSlots(this.masters, store, this.abort.signal).copy([...left]);
+    await new MigratingSlotCopier(this.masters, store, this.abort.signal).copy([...left]);
     this.atMs = this.machine.clock.nowMs();
   }
 

@@ -2,11 +2,11 @@
 import { walk } from '../../backup/restoring/dataset.js';
 import { checkMaster, checkMemory, TargetRequirements } from '../../backup/restoring/target-checks.js';
 import type { MigrationContext } from '../context.js';
-import { maxPayloadBytesOf, snapshotOf, versionsOf, withMasters } from '../copying/copy-back.js';
+import { maxPayloadBytesOf, snapshotOf, versionsOf, withMasters } from '../copying/rollback-copy.js';
 import { asMigrationError, refuse } from '../errors.js';
-import { FunctionTransfer } from '../source/functions.js';
-import type { Inventory } from '../source/inventory.js';
-import { SourceSnapshots } from '../source/snapshots.js';
+import { FunctionLibraryTransfer } from '../source/function-library-transfer.js';
+import type { Inventory } from '../source/server-inventory.js';
+import { SnapshotRefresh } from '../source/snapshot-refresh.js';
 import {
   denialsAt,
   describeDenials,
@@ -15,7 +15,7 @@ import {
   PROBES,
   READS,
   type Probe,
-} from './probes.js';
+} from './denied-command-probes.js';
 
 /** FLUSHALL also saves an empty snapshot, so it is only used if the source refuses FLUSHDB. */
 export type FlushCommand = 'FLUSHDB' | 'FLUSHALL';
@@ -44,14 +44,14 @@ export async function rehearse(
     if (denied !== null) refuse(`The source refuses ${denied}. Allow that, and run the rollback again.`);
   };
   const flush = denials.has('FLUSHDB') ? 'FLUSHALL' : 'FLUSHDB';
-  const saves = (await SourceSnapshots.of(context, inventory)).servers.length > 0;
+  const saves = (await SnapshotRefresh.of(context, inventory)).servers.length > 0;
   const hasBlocked = inventory.servers.some(({ info }) => Number(info.get('blocked_clients')) > 0);
   expectAllowed([...READS, ...KEY_WRITES]);
   if (usesFence) expectAllowed(FENCED_WRITES);
   if (denials.has(flush)) expectAllowed(['FLUSHDB', 'FLUSHALL']);
   if (flush === 'FLUSHALL' && saves) expectAllowed(['BGSAVE']);
   if (hasBlocked) expectAllowed(['CLIENT LIST', 'CLIENT UNBLOCK']);
-  const functions = await FunctionTransfer.plan(context);
+  const functions = await FunctionLibraryTransfer.plan(context);
   if (functions.isNeeded) expectAllowed(['FUNCTION RESTORE']);
   if (!denials.has('EVAL')) await functions.validate();
   const { commands } = await checkData(context);

@@ -1,21 +1,24 @@
 /** Brings one source shard to the target: its snapshot if necessary, and then its stream, until a link fails. */
 import { delay } from '../../../base/platform/delay.js';
 import { slotOfRange } from '../../../base/resp/key-slot.js';
-import { Conversion } from '../../../engine/persistence/rdb/conversion.js';
+import { ValueConversion } from '../../../engine/persistence/rdb/value-conversion.js';
 import { streamDatabaseInFields } from '../../../engine/persistence/snapshot/snapshot-frame.js';
 import { encodeCommands } from '../../../base/resp/command-writer.js';
-import { InvalidStream, StreamScanner } from '../../backup/following/stream-scanner.js';
+import {
+  InvalidStream,
+  ReplicationStreamScanner,
+} from '../../backup/following/replication-stream-scanner.js';
 import type { Position } from '../../backup/format/types.js';
 import { versionsByName } from '../../backup/restoring/target-checks.js';
 import { isNode, readNode } from '../../backup/taking/server-state.js';
 import { MigrationError, refuse, unavailable } from '../errors.js';
 import { openSlotAt, type Shards, type MigrationSide } from '../migration-side.js';
-import { expectNoKeysWithoutSlots } from '../source/census.js';
-import type { BatchLink } from '../target/batch-link.js';
-import { formatPosition, type StreamPosition } from '../target/positions.js';
-import { copySnapshot, type CopyProgress } from './batches.js';
-import type { SourceFeed } from './source-feed.js';
-import { StreamRouter } from './stream-router.js';
+import { expectNoKeysWithoutSlots } from '../source/independent-key-count.js';
+import type { WriteBatchPipeline } from '../target/write-batch-pipeline.js';
+import { formatPosition, type StreamPosition } from '../target/replication-offsets.js';
+import { copySnapshot, type CopyProgress } from './snapshot-key-batches.js';
+import type { SourceReplicationLink } from './source-replication-link.js';
+import { ReplicationStreamRouter } from './replication-stream-router.js';
 
 /** The slots of a source shard are read at most this often. */
 const SLOT_CHECK_INTERVAL_MS = 10;
@@ -24,7 +27,7 @@ export interface Route {
   readonly sourceSide: MigrationSide;
   readonly source: Shards;
   readonly target: Shards;
-  readonly links: readonly BatchLink[];
+  readonly links: readonly WriteBatchPipeline[];
 }
 
 /** A cluster node may still hold keys of slots that it has given away. */
@@ -47,7 +50,7 @@ export class ShardCopier {
   constructor(
     private readonly route: Route,
     private readonly stream: number,
-    readonly feed: SourceFeed,
+    readonly feed: SourceReplicationLink,
   ) {}
 
   /**
@@ -57,7 +60,7 @@ export class ShardCopier {
   async copy(progress: CopyProgress, accept: (start: Position) => Promise<void>): Promise<StreamPosition[]> {
     const { feed, stream } = this;
     const { source, target, links } = this.route;
-    const conversion = new Conversion(versionsByName(target.masters[0].info), refuse);
+    const conversion = new ValueConversion(versionsByName(target.masters[0].info), refuse);
     const start = await feed.beginSnapshot();
     await accept(start);
     const begun = { [`snapshot:${stream}`]: formatPosition({ database: 0, ...start }) };
@@ -92,8 +95,8 @@ export class ShardCopier {
 
   async follow(applied: readonly StreamPosition[]): Promise<never> {
     const { replid, offset, database } = earliest(applied);
-    const scanner = new StreamScanner(replid, offset);
-    const router = new StreamRouter(
+    const scanner = new ReplicationStreamScanner(replid, offset);
+    const router = new ReplicationStreamRouter(
       this.route.source,
       this.stream,
       this.route.target,

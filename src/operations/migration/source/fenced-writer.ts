@@ -4,12 +4,12 @@
  */
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { Request } from '../../../base/resp/request.js';
-import { FENCE } from '../../../instance/administration/harmful-values.js';
+import { FENCE } from '../../../instance/administration/unsafe-config-values.js';
 import { describeWrite } from '../../../instance/migration/write-batch.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
-import type { Args } from '../../backup/taking/servers.js';
-import type { BatchSink } from '../copying/batches.js';
-import { forOldRedis } from './old-redis.js';
+import type { Args } from '../../backup/taking/source-connections.js';
+import type { BatchSink } from '../copying/snapshot-key-batches.js';
+import { forOldRedis } from './legacy-redis-versions.js';
 
 /**
  * In ARGV each command is preceded by its number of arguments. The script returns the index and the error of the first command that fails.

@@ -2,7 +2,7 @@
 import { sum } from '../../../base/platform/arrays.js';
 import { countKeys, keyCountsIn, type InfoFields } from '../../../client/info.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
-import { DENIAL } from '../checking/probes.js';
+import { DENIAL } from '../checking/denied-command-probes.js';
 import { refuse } from '../errors.js';
 
 const DATABASES_PER_REQUEST = 17;

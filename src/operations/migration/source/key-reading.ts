@@ -3,7 +3,7 @@ import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { sameAddress, type HostAndPort } from '../../../client/address.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
 import type { Shards, MigrationSide } from '../migration-side.js';
-import { describeEvictions } from './eviction-watch.js';
+import { describeEvictions } from './eviction-guard.js';
 import { keysAt } from './key-counts.js';
 import { bytesOf, MAX_REPLY_BYTES, ValueReader, type DumpedKey } from './value-reader.js';
 

@@ -7,9 +7,9 @@
 import { INTERNAL_USER_PREFIX } from '../../../base/resp/well-known-names.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
 import { isPasswordRule } from '../../../instance/administration/default-user.js';
-import type { Args } from '../../backup/taking/servers.js';
-import type { SourceServer } from './inventory.js';
-import { isOldRedis } from './old-redis.js';
+import type { Args } from '../../backup/taking/source-connections.js';
+import type { SourceServer } from './server-inventory.js';
+import { isOldRedis } from './legacy-redis-versions.js';
 
 export const SAVED_PREFIX = 'vedette:unfenced:';
 

@@ -8,7 +8,7 @@ import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import { ClientConnection } from '../../../client/connection.js';
 import type { Reply } from '../../../client/reply.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
-import type { Servers } from '../../backup/taking/servers.js';
+import type { SourceConnections } from '../../backup/taking/source-connections.js';
 
 /** How long to listen for hellos. Each sentinel announces itself every two seconds. */
 const LISTEN_MS = 2600;
@@ -28,7 +28,7 @@ export interface Hello {
  */
 export async function confirmedHellos(
   platform: Platform,
-  servers: Servers,
+  servers: SourceConnections,
   server: HostAndPort,
 ): Promise<Hello[]> {
   const hellos = await listen(platform, servers, server);
@@ -64,7 +64,11 @@ function resolved({ network }: Platform, host: string): Promise<string | null> {
 }
 
 /** Collects hello messages. Resolves to none if the connection breaks or is flooded, because a contradicting hello may then be missing. */
-function listen(platform: Platform, { credentials }: Servers, address: HostAndPort): Promise<Hello[]> {
+function listen(
+  platform: Platform,
+  { credentials }: SourceConnections,
+  address: HostAndPort,
+): Promise<Hello[]> {
   return new Promise((resolve) => {
     const connection = new ClientConnection(platform, { address, isOptional: true, ...credentials });
     const hellos: Hello[] = [];

@@ -1,10 +1,10 @@
 /** The users of a migration's source, and its settings on which applications depend. Pure. */
-import { subjectOf, type Assignment } from '../../../instance/administration/changes.js';
+import { subjectOf, type Assignment } from '../../../instance/administration/config-changes.js';
 import { INTERNAL_USER_PREFIX } from '../../../instance/administration/member-protocol.js';
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/index.js';
 import type { Directive } from '../../../base/config/directive.js';
-import { isRoleRule } from '../../../base/config/newer-directives.js';
+import { isRoleRule } from '../../../base/config/unsupported-directives.js';
 import { pushAll } from '../../../base/platform/arrays.js';
 import { parseUsers, unfencedUsers } from './read-fence.js';
 

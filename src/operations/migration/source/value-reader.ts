@@ -8,15 +8,15 @@ import { quoteBytes } from '../../../base/resp/ascii.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { infoFields } from '../../../client/info.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
-import type { Args } from '../../backup/taking/servers.js';
+import type { Args } from '../../backup/taking/source-connections.js';
 import { formatBytes } from '../../../base/text/format.js';
-import { countedBytes } from '../checking/capacity.js';
-import { DENIAL } from '../checking/probes.js';
+import { countedBytes } from '../checking/target-memory-capacity.js';
+import { DENIAL } from '../checking/denied-command-probes.js';
 import { refuse } from '../errors.js';
-import { boundedCommand, isScriptDenied, withheldBytes } from './bounded-reply.js';
-import { EvictionWatch } from './eviction-watch.js';
-import { isOldRedis } from './old-redis.js';
-import { isPieceType, LENGTH_COMMANDS, readPieces } from './value-pieces.js';
+import { boundedCommand, isScriptDenied, withheldBytes } from './reply-size-limit.js';
+import { EvictionGuard } from './eviction-guard.js';
+import { isOldRedis } from './legacy-redis-versions.js';
+import { isPieceType, LENGTH_COMMANDS, readPieces } from './chunked-value-reader.js';
 
 export const MAX_REPLY_BYTES = 4 * 1024 * 1024;
 /** The smallest reply budget. A server has a buffer of this size for each client anyway. */
@@ -75,14 +75,14 @@ export class ValueReader {
   /** The server disconnects a client with more unsent replies. */
   private clientLimitBytes = Infinity;
 
-  private readonly evictions: EvictionWatch;
+  private readonly evictions: EvictionGuard;
 
   constructor(
     readonly link: TargetLink,
     private readonly clock: Platform['clock'],
     allowsEviction: boolean,
   ) {
-    this.evictions = new EvictionWatch(link.name, allowsEviction);
+    this.evictions = new EvictionGuard(link.name, allowsEviction);
   }
 
   /** The bound for the replies in flight. */

@@ -1,7 +1,7 @@
 /** Shows whether a side has had writes between two readings. */
 import { dataCommands } from '../../../engine/commands/index.js';
 import { CommandTable } from '../../../engine/server/dispatch/command-table.js';
-import { commandUseOf } from '../checking/command-use.js';
+import { commandUseOf } from '../checking/source-command-usage.js';
 import type { MigrationSide } from '../migration-side.js';
 
 /** The write commands that the command table lacks, including those of modules. */

@@ -1,18 +1,18 @@
 /** Asks the servers of a survey for the remaining facts, and plans the steps of `vedette status --harden`. */
 import { enumerated } from '../../../base/text/format.js';
-import { topologyOf } from '../model/assess.js';
+import { topologyOf } from '../model/assess-topology.js';
 import { addressesOf, allServers, serversOf } from '../model/findings/rule.js';
 import type { Finding, Status } from '../model/status.js';
 import { settingOf, type Group, type Peer, type Server } from '../model/topology.js';
-import type { Survey } from '../reading/survey.js';
-import type { OpenAccess } from './open-access.js';
+import type { TopologySurvey } from '../reading/topology-survey.js';
+import type { OpenAccess } from './unauthenticated-access.js';
 import { peerUsersOf, planHardening } from './plan.js';
-import type { CliPrefixes, Hardening } from './script.js';
+import type { CliPrefixes, Hardening } from './hardening-script.js';
 import { queryServerFacts, type ServerFacts } from './server-facts.js';
 
 /** Resolves to the reason if no step is safe now, because the steps would miss an instance or hide a fault. */
 export async function hardeningOf(
-  survey: Survey,
+  survey: TopologySurvey,
   status: Status,
   open: OpenAccess,
   prefixes: CliPrefixes,

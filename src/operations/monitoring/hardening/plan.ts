@@ -8,7 +8,7 @@ import { maxOf } from '../../../base/platform/arrays.js';
 import { formatDuration } from '../../../base/text/format.js';
 import { refusesConfig } from '../model/advice/advice-writer.js';
 import { line } from '../model/advice/step.js';
-import { isolatedWritesMs } from '../model/exposure.js';
+import { isolatedWritesMs } from '../model/data-loss-exposure.js';
 import { allServers } from '../model/findings/rule.js';
 import { viewOf } from '../model/sentinel-views.js';
 import {
@@ -20,9 +20,9 @@ import {
   type Server,
   type Topology,
 } from '../model/topology.js';
-import { numberIn } from '../../../client/reply-text.js';
-import { openAccessText, type OpenAccess } from './open-access.js';
-import { Script, type CliPrefixes, type Hardening } from './script.js';
+import { numberIn } from '../../../client/printable-text.js';
+import { openAccessText, type OpenAccess } from './unauthenticated-access.js';
+import { HardeningScript, type CliPrefixes, type Hardening } from './hardening-script.js';
 import type { Permission, ServerFacts } from './server-facts.js';
 
 const ACKNOWLEDGEMENTS = 'min-replicas-to-acknowledge';
@@ -35,7 +35,7 @@ const LONG_TIMEOUT_MS = 10_000;
 const DEFAULT_MAX_LAG_SECONDS = 10;
 
 interface Context {
-  readonly script: Script;
+  readonly script: HardeningScript;
   readonly factsOf: (server: Peer) => ServerFacts;
 }
 
@@ -46,7 +46,7 @@ export function planHardening(
   open: OpenAccess,
   prefixes: CliPrefixes,
 ): Hardening {
-  const script = new Script(prefixes, open.sentinels);
+  const script = new HardeningScript(prefixes, open.sentinels);
   const context = { script, factsOf };
   const { groups } = topology;
   const nodes = allServers(topology).filter(({ response }) => response?.cluster);
@@ -86,7 +86,7 @@ function hasLogin(server: Peer): boolean {
 }
 
 /** Whether all servers support a feature. Adds a note about those that do not. */
-function supportAll(script: Script, servers: readonly Peer[], feature: string): boolean {
+function supportAll(script: HardeningScript, servers: readonly Peer[], feature: string): boolean {
   const stock = servers.filter((server) => !isVedette(server));
   const closed = servers.filter(refusesConfig);
   if (stock.length > 0)
@@ -103,7 +103,7 @@ function supportAll(script: Script, servers: readonly Peer[], feature: string): 
   return stock.length + closed.length === 0;
 }
 
-function canBeDurable(script: Script, group: Group): boolean {
+function canBeDurable(script: HardeningScript, group: Group): boolean {
   const { master, replicas, limits } = group;
   const isSupported = supportAll(script, replicasFirst(group), 'Lossless failovers');
   if (replicas.length >= MIN_REPLICAS || limits.membersOnly) return isSupported;
@@ -174,7 +174,7 @@ function enableAof({ script }: Context, servers: readonly Server[]): void {
     ]);
 }
 
-function makeDurable(script: Script, group: Group): void {
+function makeDurable(script: HardeningScript, group: Group): void {
   const servers = replicasFirst(group);
   const valueAt = (server: Peer): number => numberSetting(server, ACKNOWLEDGEMENTS) ?? 0;
   // With the master, half of the servers are a majority.
@@ -196,7 +196,7 @@ function makeDurable(script: Script, group: Group): void {
     script.note(() => 'Stock sentinels may need several attempts for the failover of a durable group.');
 }
 
-function limitIsolatedWrites(script: Script, group: Group): void {
+function limitIsolatedWrites(script: HardeningScript, group: Group): void {
   const servers = replicasFirst(group);
   if (group.replicas.length < MIN_REPLICAS || group.limits.membersOnly || servers.some(refusesConfig)) return;
   const unlimited = servers.filter((master) => isolatedWritesMs({ ...group, master }) === Infinity);
@@ -210,7 +210,7 @@ function limitIsolatedWrites(script: Script, group: Group): void {
   );
 }
 
-function speedUpSentinels(script: Script, { name, voters }: Group): void {
+function speedUpSentinels(script: HardeningScript, { name, voters }: Group): void {
   const fieldsAt = (sentinel: Peer) => viewOf(sentinel, name)?.fields;
   const watchers = voters.filter((sentinel) => fieldsAt(sentinel) !== undefined);
   const own = watchers.filter(isVedette);
@@ -230,7 +230,7 @@ function speedUpSentinels(script: Script, { name, voters }: Group): void {
   );
 }
 
-function speedUpCluster(script: Script, nodes: readonly Server[]): void {
+function speedUpCluster(script: HardeningScript, nodes: readonly Server[]): void {
   for (const [name, value] of Object.entries({
     'cluster-down-when-refused': 'yes',
     'cluster-election-delay': 'fast',
@@ -250,7 +250,7 @@ function enableAofSync({ script, factsOf }: Context, servers: readonly Server[])
   );
 }
 
-function closeAccess(script: Script, open: OpenAccess, nodes: readonly Server[]): void {
+function closeAccess(script: HardeningScript, open: OpenAccess, nodes: readonly Server[]): void {
   const text = openAccessText(open);
   if (text === null) return;
   if (open.sentinels.length > 0)
@@ -274,7 +274,7 @@ function closeAccess(script: Script, open: OpenAccess, nodes: readonly Server[])
 }
 
 /** Only adds a note about a long timeout, because only the operator knows the longest pause of a healthy master. */
-function warnOfLongTimeout(script: Script, groups: readonly Group[]): void {
+function warnOfLongTimeout(script: HardeningScript, groups: readonly Group[]): void {
   for (const { name, electors, takesMs } of groups.filter((group) => group.takesMs > LONG_TIMEOUT_MS)) {
     const change =
       electors === 'sentinels'

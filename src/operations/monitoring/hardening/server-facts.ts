@@ -1,9 +1,9 @@
 /** Queries a server for what the steps of `vedette status --harden` depend on, beyond the responses of a survey. The commands only read. */
 import { ReplyError } from '../../../client/reply.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
-import { fieldsOfMap, printable, type Fields } from '../../../client/reply-text.js';
-import type { Probe } from '../reading/probe.js';
-import { usersOfSentinels } from '../reading/permissions.js';
+import { fieldsOfMap, printable, type Fields } from '../../../client/printable-text.js';
+import type { InstanceProbe } from '../reading/instance-probe.js';
+import { usersOfSentinels } from '../reading/acl-permission-queries.js';
 
 /** The commands that a user may lack, by the rule that allows them. */
 const COMMANDS = {
@@ -31,7 +31,10 @@ export interface ServerFacts {
   readonly ofPeers: readonly Permission[];
 }
 
-export async function queryServerFacts(probe: Probe, peerUsers: readonly string[]): Promise<ServerFacts> {
+export async function queryServerFacts(
+  probe: InstanceProbe,
+  peerUsers: readonly string[],
+): Promise<ServerFacts> {
   const request = (args: readonly string[]) => probe.requestIfAllowed(args);
   const settings = new Map<string, string>();
   // Before Redis 7 the command takes one name.

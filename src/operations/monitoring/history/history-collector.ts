@@ -2,10 +2,10 @@
 import { formatAddress } from '../../../client/address.js';
 import { elementsOf } from '../../../client/reply.js';
 import { kindOf, STEPS } from '../../../failover/steps.js';
-import { addressIn, fieldsOfMap, numberIn, splitAddress } from '../../../client/reply-text.js';
+import { addressIn, fieldsOfMap, numberIn, splitAddress } from '../../../client/printable-text.js';
 import { shardTitle, type Status } from '../model/status.js';
-import type { Probe } from '../reading/probe.js';
-import type { Reading, Readings } from '../reading/reading.js';
+import type { InstanceProbe } from '../reading/instance-probe.js';
+import type { Reading, Readings } from '../reading/instance-responses.js';
 import {
   FAILURE_EVENTS,
   failoversOf,
@@ -26,7 +26,7 @@ export class HistoryCollector {
   private readonly localSteps: Step[] = [];
 
   /** Resolves to false if the instance keeps no history, like Redis and Valkey. */
-  async fetch(probe: Probe): Promise<boolean> {
+  async fetch(probe: InstanceProbe): Promise<boolean> {
     const { address: observer, kind } = probe.options;
     const info = probe.reading?.response?.info;
     if (kind === 'server' || info?.has('vedette_version') !== true) return false;

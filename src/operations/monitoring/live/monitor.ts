@@ -5,14 +5,14 @@ import { STEPS } from '../../../failover/steps.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import { HistoryCollector } from '../history/history-collector.js';
 import type { Failover, Step } from '../history/failovers.js';
-import { assess } from '../model/assess.js';
+import { assess } from '../model/assess-topology.js';
 import type { Status } from '../model/status.js';
-import { splitAddress } from '../../../client/reply-text.js';
-import type { Probe, ProbePlatform } from '../reading/probe.js';
-import type { Reading } from '../reading/reading.js';
-import { Survey, type Target } from '../reading/survey.js';
-import { Observer } from './observer.js';
-import type { LiveStep } from './raw-events.js';
+import { splitAddress } from '../../../client/printable-text.js';
+import type { InstanceProbe, ProbePlatform } from '../reading/instance-probe.js';
+import type { Reading } from '../reading/instance-responses.js';
+import { TopologySurvey, type Target } from '../reading/topology-survey.js';
+import { FailoverObserver } from './failover-observer.js';
+import type { LiveStep } from './failover-event-translation.js';
 
 const MIN_ROUND_MS = 1000;
 /** A round is longer with many instances, so that the cost stays the same. */
@@ -23,10 +23,10 @@ const FULL_READINGS = 10;
 const SETTLING_MS = { failovers: 2, status: 50 };
 
 export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
-  readonly survey: Survey;
+  readonly survey: TopologySurvey;
   status: Status;
   failovers: readonly Failover[] = [];
-  private readonly observer: Observer;
+  private readonly observer: FailoverObserver;
   private readonly timers = new Map<string, Timer>();
   /** The latest epoch of each sentinel, and that of its latest election for each master. */
   private readonly epochs = new Map<string, string | undefined>();
@@ -38,19 +38,19 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     private readonly platform: ProbePlatform,
     target: Target,
     private readonly cli: readonly string[],
-    observer?: Observer,
+    observer?: FailoverObserver,
     private readonly historyCollector = new HistoryCollector(),
   ) {
     super();
     const { mode } = target;
     this.observer =
       observer ??
-      new Observer(platform, {
+      new FailoverObserver(platform, {
         mode,
         credentialsAt: (voter) => this.survey.credentialsAt(voter, mode === 'sentinel' ? 'sentinel' : 'node'),
         voters: () => this.voters(),
       });
-    this.survey = new Survey(platform, target);
+    this.survey = new TopologySurvey(platform, target);
     this.status = assess(this.survey.readings, cli);
   }
 
@@ -143,7 +143,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     });
   }
 
-  private applyReading(probe: Probe, previous: Reading | null): void {
+  private applyReading(probe: InstanceProbe, previous: Reading | null): void {
     const { address, response } = probe.reading!;
     if (response?.cluster) this.observer.updateView(address, response.cluster.nodes);
     if (Boolean(previous?.response) !== Boolean(response)) {

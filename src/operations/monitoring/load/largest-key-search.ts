@@ -10,10 +10,10 @@ import { delay } from '../../../base/platform/delay.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { nameOfServer, type GroupStatus, type Status } from '../model/status.js';
-import { printable, printableData } from '../../../client/reply-text.js';
-import type { Probe } from '../reading/probe.js';
-import type { Survey } from '../reading/survey.js';
-import type { LargeKey, LargestKeys } from './load.js';
+import { printable, printableData } from '../../../client/printable-text.js';
+import type { InstanceProbe } from '../reading/instance-probe.js';
+import type { TopologySurvey } from '../reading/topology-survey.js';
+import type { LargeKey, LargestKeys } from './workload-model.js';
 
 /** A slice scans about this many keys, so that the replica's acknowledgements are not delayed for long. */
 const KEYS_PER_SLICE = 200;
@@ -23,7 +23,7 @@ export class KeySearch {
   /** Resolves when the search has ended. A failure is listed among the problems of the result. */
   readonly ended: Promise<void>;
   private readonly startMs: number;
-  private readonly probes: readonly Probe[];
+  private readonly probes: readonly InstanceProbe[];
   private readonly totalKeys: number;
   private readonly problems: string[] = [];
   /** The largest keys so far, with their names as bytes. */
@@ -33,7 +33,7 @@ export class KeySearch {
 
   constructor(
     private readonly platform: Pick<Platform, 'clock' | 'timers'>,
-    private readonly survey: Survey,
+    private readonly survey: TopologySurvey,
     private readonly status: Status,
   ) {
     this.startMs = platform.clock.nowMs();
@@ -50,7 +50,7 @@ export class KeySearch {
     return { startMs, isRunning, servers, scannedKeys, totalKeys, keys, problems };
   }
 
-  private choose({ master, replicas }: GroupStatus): Probe | undefined {
+  private choose({ master, replicas }: GroupStatus): InstanceProbe | undefined {
     const { status, survey } = this;
     const candidates = replicas.length === 0 ? [master] : replicas;
     const probe = status.members

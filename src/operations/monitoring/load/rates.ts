@@ -1,9 +1,9 @@
 /** Turns samples into rates. A server that has restarted, changed its role or reset its counters counts from then on. Pure. */
 import { keyCountIn } from '../../../client/info.js';
 import { LATENCY_BUCKETS_MS } from '../../../proxy/latencies.js';
-import { numberIn } from '../../../client/reply-text.js';
-import type { Load, Memory, Latencies, Work } from './load.js';
-import { commandsIn, type Counts, type Sample, type ServerSample } from './sample.js';
+import { numberIn } from '../../../client/printable-text.js';
+import type { Load, Memory, Latencies, Work } from './workload-model.js';
+import { commandsIn, type Counts, type Sample, type ServerSample } from './counter-sample.js';
 
 const MAX_ROWS = 20;
 

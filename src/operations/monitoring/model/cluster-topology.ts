@@ -11,10 +11,10 @@ import {
   type ClusterView,
   type Reading,
   type Readings,
-} from '../reading/reading.js';
-import { CLUSTER_DEFAULTS } from './cluster-election.js';
+} from '../reading/instance-responses.js';
+import { CLUSTER_DEFAULTS } from './cluster-election-prediction.js';
 import { isAfterStart, lostMsOf } from './last-contact.js';
-import { candidateOf } from './replica-facts.js';
+import { candidateOf } from './replica-ranking-inputs.js';
 import {
   responsesById,
   mostCommon,

@@ -3,7 +3,7 @@
  * anonymous. Pure.
  */
 import type { VoterStatus } from '../../../failover/durable/voter-status.js';
-import type { GroupRecord } from '../../../failover/durable/group-record.js';
+import type { GroupRecord } from '../../../failover/durable/membership-record.js';
 import { decideElection } from '../../../failover/durable/election-rule.js';
 import { NO_MEMBER, NO_TERM, type MemberId } from '../../../failover/durable/term.js';
 

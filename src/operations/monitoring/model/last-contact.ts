@@ -1,7 +1,7 @@
 /** When an instance has stopped responding. A voter that has never heard it counts from its own start, which proves nothing. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
-import { numberIn } from '../../../client/reply-text.js';
-import type { InstanceResponse, Reading } from '../reading/reading.js';
+import { numberIn } from '../../../client/printable-text.js';
+import type { InstanceResponse, Reading } from '../reading/instance-responses.js';
 
 /** The margin after a process's start. INFO rounds the uptime to seconds, and is not read at the same time as the view. */
 const START_MS = 2000;

@@ -1,11 +1,16 @@
 /** Joins the views of all sentinels and the responses of their servers. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
-import { addressIn, listedReplicas, numberIn, type Fields } from '../../../client/reply-text.js';
+import { addressIn, listedReplicas, numberIn, type Fields } from '../../../client/printable-text.js';
 import { majorityOf } from '../../../failover/vote-count.js';
-import { isResponding, type InstanceResponse, type Readings, type SentinelView } from '../reading/reading.js';
-import { hasLostData, holdAt, holdersAt } from './guards.js';
+import {
+  isResponding,
+  type InstanceResponse,
+  type Readings,
+  type SentinelView,
+} from '../reading/instance-responses.js';
+import { hasLostData, holdAt, holdersAt } from './data-loss-guard-status.js';
 import { isAfterStart, lostMsOf } from './last-contact.js';
-import { candidateOf } from './replica-facts.js';
+import { candidateOf } from './replica-ranking-inputs.js';
 import {
   flagsOf,
   isHeardButUnreachable,

@@ -1,7 +1,7 @@
 /** Reads the fields that a sentinel has for a master, a replica or another sentinel. Pure. */
-import { isLocalMachineHost } from '../../../base/platform/numeric-address.js';
-import { addressIn, numberIn, type Fields } from '../../../client/reply-text.js';
-import type { SentinelView } from '../reading/reading.js';
+import { isLocalMachineHost } from '../../../base/platform/ip-address.js';
+import { addressIn, numberIn, type Fields } from '../../../client/printable-text.js';
+import type { SentinelView } from '../reading/instance-responses.js';
 import type { Peer } from './topology.js';
 
 /** An instance that has left a PING without a valid reply for this long will be suspected, however long the timeout is. */

@@ -1,12 +1,12 @@
 /** Several servers of one group that accept writes. All but one of them lose those writes when the group heals. Pure. */
 import { enumerated } from '../../../base/text/format.js';
-import { splitAddress } from '../../../client/reply-text.js';
-import { isResponding } from '../reading/reading.js';
+import { splitAddress } from '../../../client/printable-text.js';
+import { isResponding } from '../reading/instance-responses.js';
 import type { AdviceWriter } from './advice/advice-writer.js';
 import { advice, type Step } from './advice/step.js';
-import { acceptsWrites } from './facts/fact.js';
+import { acceptsWrites } from './facts/observed-fact.js';
 import { effectsAt, failoverEffects } from './findings/rule.js';
-import type { Risk } from './risks.js';
+import type { Risk } from './failover-risks.js';
 import { viewOf } from './sentinel-views.js';
 import type { Group, Server } from './topology.js';
 import { lacksReplicas } from './write-availability.js';

@@ -1,7 +1,7 @@
 /** A topology in terms that are the same for Sentinel and Cluster. Verdicts and findings are made from it. */
 import type { EligibilityLimits, ReplicaFacts } from '../../../failover/replica-ranking.js';
-import { numberIn, splitAddress, type Fields } from '../../../client/reply-text.js';
-import type { InstanceResponse, Problem, Reading } from '../reading/reading.js';
+import { numberIn, splitAddress, type Fields } from '../../../client/printable-text.js';
+import type { InstanceResponse, Problem, Reading } from '../reading/instance-responses.js';
 
 /** An instance, with its own response and the voters' opinion of it. */
 export interface Peer {

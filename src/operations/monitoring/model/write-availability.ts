@@ -1,9 +1,9 @@
 /** Whether a master accepts writes now, and whether a replica would as the master. Pure. */
 import { counted, formatBytes } from '../../../base/text/format.js';
 import { fieldsOfValue } from '../../../client/info.js';
-import { numberIn } from '../../../client/reply-text.js';
-import type { Doubt } from './election.js';
-import { hasLostData } from './guards.js';
+import { numberIn } from '../../../client/printable-text.js';
+import type { Doubt } from './election-outcome.js';
+import { hasLostData } from './data-loss-guard-status.js';
 import { numberSetting, settingOf, type Group, type Server } from './topology.js';
 
 /** Why a master accepts no writes. */

@@ -12,8 +12,8 @@ import {
   printable,
   printableLines,
   type Fields,
-} from '../../../client/reply-text.js';
-import type { InstanceResponse, ClusterView, InstanceKind, SentinelView } from './reading.js';
+} from '../../../client/printable-text.js';
+import type { InstanceResponse, ClusterView, InstanceKind, SentinelView } from './instance-responses.js';
 
 /** Resolves to an error reply too. Rejects if the connection fails. */
 export type SendCommand = (...args: readonly string[]) => Promise<Reply>;

@@ -1,9 +1,16 @@
 /** The metrics of commands, with the names and labels of redis_exporter. The servers are asked for them at each scrape. */
 import { fieldsOfValue } from '../../../client/info.js';
 import type { Monitor } from '../live/monitor.js';
-import { replyOf, queryAllInfo, querySlowLog, commandsIn, dataProbes, linesWith } from '../load/sample.js';
-import { numberIn, type Fields } from '../../../client/reply-text.js';
-import type { Probe } from '../reading/probe.js';
+import {
+  replyOf,
+  queryAllInfo,
+  querySlowLog,
+  commandsIn,
+  dataProbes,
+  linesWith,
+} from '../load/counter-sample.js';
+import { numberIn, type Fields } from '../../../client/printable-text.js';
+import type { InstanceProbe } from '../reading/instance-probe.js';
 import { EXPORTER_HELP, type Scrape } from './metrics.js';
 
 /**
@@ -20,7 +27,7 @@ export async function scrapeCommands(
   await Promise.all(probes.map((probe) => scrapeServer(scrape, probe)));
 }
 
-async function scrapeServer(scrape: Scrape, probe: Probe): Promise<void> {
+async function scrapeServer(scrape: Scrape, probe: InstanceProbe): Promise<void> {
   const addr = probe.options.address;
   const [info, slowLog, length] = await Promise.all([
     queryAllInfo(probe),

@@ -2,7 +2,7 @@
 import { formatAddress } from '../../../client/address.js';
 import type { HttpListener, HttpOptions, HttpRequest, HttpResponse } from '../../../base/platform/http.js';
 import { listenForHttp } from '../../../base/platform/node/http-server.js';
-import { isLoopbackHost } from '../../../base/platform/numeric-address.js';
+import { isLoopbackHost } from '../../../base/platform/ip-address.js';
 import type { Hashing } from '../../../base/platform/platform.js';
 
 export interface SiteOptions extends HttpOptions {

@@ -2,13 +2,13 @@
 import { Counter, Gauge, Registry } from 'prom-client';
 import { fieldsOfValue } from '../../../client/info.js';
 import type { HttpResponse } from '../../../base/platform/http.js';
-import { certificateExpiries } from '../model/certificates.js';
+import { certificateExpiries } from '../model/certificate-expiry.js';
 import { flagsOf } from '../model/sentinel-views.js';
 import { FINDING_CODES, type ManagedMemberStatus, type Status } from '../model/status.js';
-import { listedReplicas, numberIn, splitAddress } from '../../../client/reply-text.js';
-import type { InstanceResponse, Readings } from '../reading/reading.js';
+import { listedReplicas, numberIn, splitAddress } from '../../../client/printable-text.js';
+import type { InstanceResponse, Readings } from '../reading/instance-responses.js';
 import { respond } from './http-server.js';
-import { CONSISTENCY_OUTCOMES } from '../model/consistency.js';
+import { CONSISTENCY_OUTCOMES } from '../model/consistency-check-results.js';
 
 /** Fields of INFO whose metric is `redis_` and their own name. */
 const SAME_NAMES = [

@@ -2,13 +2,13 @@
 import type { EventEmitter } from 'eventemitter3';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Monitor } from '../live/monitor.js';
-import { LoadReader } from '../load/load-reader.js';
+import { WorkloadReader } from '../load/workload-reader.js';
 import { nameOfServer, type Status } from '../model/status.js';
 import { pageFilePath } from '../dashboard-files.js';
 import { scrapeCommands } from './command-metrics.js';
 import { FailoverCounters } from './failover-counters.js';
 import { healthOf } from './health.js';
-import type { LabState } from './messages.js';
+import type { LabState } from './dashboard-messages.js';
 import { scrapeTopology } from './metrics.js';
 import { respond, type Route } from './http-server.js';
 
@@ -35,7 +35,7 @@ export function routesOf(
   showsKeys: () => boolean,
   counters = new FailoverCounters(),
 ): Route {
-  const load = new LoadReader({ clock, timers }, monitor, showsKeys);
+  const load = new WorkloadReader({ clock, timers }, monitor, showsKeys);
   const count = (): void => counters.update(monitor.failovers, clock.monotonicMs());
   count();
   monitor.on('failovers', count);

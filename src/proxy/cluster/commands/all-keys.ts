@@ -10,7 +10,7 @@ import { noMaster } from '../../proxy-replies.js';
 import { coverageError, unsettledShards, type SlotReports } from '../map/slot-reports.js';
 import type { Shard } from '../map/shard.js';
 import { MAX_DELAY_MS } from '../order/dispatcher.js';
-import type { ShardResponse, Job } from './job.js';
+import type { ShardResponse, MultiStepCommand } from './multi-step-command.js';
 import { partlyExecuted } from './replies.js';
 
 export class AllKeysCommand {
@@ -21,7 +21,7 @@ export class AllKeysCommand {
 
   /** @param onResponses receives the responses in the order of their requests; a shard can have several */
   constructor(
-    private readonly job: Job,
+    private readonly job: MultiStepCommand,
     private readonly onResponses: (responses: readonly ShardResponse[]) => void,
   ) {
     this.startMs = this.nowMs;

@@ -7,14 +7,14 @@ import { Kind } from '../../commands/kinds.js';
 import { isErrorReply } from '../../framing/reply-scanner.js';
 import { errorReply } from '../../proxy-replies.js';
 import { ANY_SHARD } from '../order/command-part.js';
-import type { Job } from './job.js';
+import type { MultiStepCommand } from './multi-step-command.js';
 
 const NO_REDIRECT = errorReply(
   'ERR The proxy of a cluster does not redirect invalidations. Use RESP3 without REDIRECT.',
 );
 
 /** @param then called instead of ending the job if the command has succeeded */
-export function changeIdentity(job: Job, then: (reply: Buffer) => void, args = job.args): void {
+export function changeIdentity(job: MultiStepCommand, then: (reply: Buffer) => void, args = job.args): void {
   const { routing, kind } = job;
   const { lanes } = routing;
   job.requestOne(
@@ -70,7 +70,7 @@ function isOptionAt(args: readonly string[], index: number): boolean {
  * track all reads, which only causes more invalidations.
  * @param then called instead of ending the job if the command has succeeded
  */
-export function changeTracking(job: Job, then: (reply: Buffer) => void): void {
+export function changeTracking(job: MultiStepCommand, then: (reply: Buffer) => void): void {
   const { args, routing } = job;
   const { lanes } = routing;
   if (hasOption(args, 'redirect')) return job.end(NO_REDIRECT);

@@ -1,27 +1,32 @@
 /**
  * Forwards what nodes push to a client: pub/sub messages, MONITOR lines and invalidations.
  *
- * A subscriber of a durable cluster has feeds (messages/feeds.ts). Otherwise ordinary channels are subscribed at one shard, because the
+ * A subscriber of a durable cluster has feeds (messages/subscriber-feeds.ts). Otherwise ordinary channels are subscribed at one shard, because the
  * cluster broadcasts each message to all nodes. Keyspace events, MONITOR and BCAST are local to a node, so they need every master. A shard
  * channel follows its slot.
  */
 import { toLowerAscii } from '../../../base/resp/ascii.js';
 import { BytesSet } from '../../../base/resp/bytes-map.js';
-import { EVENT_PREFIXES } from '../../../base/resp/event-channels.js';
+import { EVENT_PREFIXES } from '../../../base/resp/keyspace-event-channels.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { elementsOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
 import { closesAtGap, missedMessages } from '../../messages/resubscription.js';
 import { NO_REPLY } from '../../proxy-replies.js';
 import type { SubscribeCommand } from '../../state/connection-state.js';
-import { FLUSH_PUSH } from '../../state/tracking.js';
-import type { Lane } from '../lanes/lane.js';
+import { FLUSH_PUSH } from '../../state/client-tracking.js';
+import type { ShardConnection } from '../lanes/shard-connection.js';
 import type { Shard } from '../map/shard.js';
-import { opposite } from '../messages/feed.js';
-import { Feeds } from '../messages/feeds.js';
+import { opposite } from '../messages/shard-pubsub-feed.js';
+import { SubscriberFeeds } from '../messages/subscriber-feeds.js';
 import { ANY_SHARD, MESSAGE_SHARD } from '../order/command-part.js';
 import { hasOption } from './connection-settings.js';
-import { NO_COMMAND, type Job, type ShardRequest, type RoutingContext } from './job.js';
+import {
+  NO_COMMAND,
+  type MultiStepCommand,
+  type ShardRequest,
+  type RoutingContext,
+} from './multi-step-command.js';
 import { aggregate, bulk, CROSS_SLOT, integer, nullReply, textIn } from './replies.js';
 
 const ORDINARY = ['subscribe', 'psubscribe'] as const;
@@ -40,7 +45,7 @@ export class PushForwarder {
   private version = 0;
   private available: readonly Shard[];
   /** Set by the first subscription in a cluster with a message backlog. */
-  private feeds: Feeds | null = null;
+  private feeds: SubscriberFeeds | null = null;
 
   constructor(private readonly routing: RoutingContext) {
     this.available = routing.map.available;
@@ -65,12 +70,12 @@ export class PushForwarder {
   }
 
   /** Whether a lane delivers pushes to the client, and so must stay open. */
-  needs({ state }: Lane): boolean {
+  needs({ state }: ShardConnection): boolean {
     return state.isSubscribed || state.isMonitor || this.routing.lanes.tracking.length > 0;
   }
 
   /** Handles the six commands that subscribe and unsubscribe. */
-  change(job: Job): void {
+  change(job: MultiStepCommand): void {
     const name = toLowerAscii(job.args[0]);
     const family = name.replace('un', '') as SubscribeCommand;
     const channels = job.args.slice(1);
@@ -79,14 +84,14 @@ export class PushForwarder {
     this.routing.replies.holdMessagesFor(job.number);
     job.withShard(() => {
       if (!this.isSubscribed && this.routing.map.hasMessageBacklog)
-        this.feeds ??= new Feeds(this.routing, this.wanted);
+        this.feeds ??= new SubscriberFeeds(this.routing, this.wanted);
       if (this.feeds !== null) this.subscribeEverywhere(job, this.feeds, family, channels);
       else if (family === 'ssubscribe') this.subscribeToShards(job, channels);
       else this.subscribe(job, family, channels);
     });
   }
 
-  monitor(job: Job): void {
+  monitor(job: MultiStepCommand): void {
     if (this.isMonitor) return job.end(NO_REPLY);
     this.routing.replies.holdMessagesFor(job.number);
     job.requestOne(ANY_SHARD, true, ({ reply }) => {
@@ -96,7 +101,7 @@ export class PushForwarder {
   }
 
   /** Gives each available shard the subscriptions that it should have, and ends the job. */
-  repair(job: Job, reply: Buffer): void {
+  repair(job: MultiStepCommand, reply: Buffer): void {
     const { map, lanes } = this.routing;
     const { wanted } = this;
     const requests: ShardRequest[] = [];
@@ -168,14 +173,14 @@ export class PushForwarder {
       lanes.all.some((lane) => this.needs(lane));
   }
 
-  onLaneClosed(lane: Lane): void {
+  onLaneClosed(lane: ShardConnection): void {
     this.feeds?.reconcile();
     if (!this.needs(lane)) return;
     this.needsRepair = true;
     this.dropCache();
   }
 
-  onMessage(lane: Lane, bytes: Buffer): void {
+  onMessage(lane: ShardConnection, bytes: Buffer): void {
     const { feeds } = this;
     // A shard that was away may still have subscriptions which the client has ended.
     if (feeds !== null && lane.state.messagePosition?.isKept === true)
@@ -223,8 +228,8 @@ export class PushForwarder {
 
   /** Subscribes at all masters, after one shard has checked the client's permission. */
   private subscribeEverywhere(
-    job: Job,
-    feeds: Feeds,
+    job: MultiStepCommand,
+    feeds: SubscriberFeeds,
     family: SubscribeCommand,
     channels: readonly string[],
   ): void {
@@ -243,7 +248,7 @@ export class PushForwarder {
     });
   }
 
-  private subscribe(job: Job, family: SubscribeCommand, channels: readonly string[]): void {
+  private subscribe(job: MultiStepCommand, family: SubscribeCommand, channels: readonly string[]): void {
     const { map } = this.routing;
     job.requestOne(MESSAGE_SHARD, true, ({ reply, lane }) => {
       if (lane === null || isErrorReply(reply)) return job.end(reply);
@@ -256,7 +261,7 @@ export class PushForwarder {
     });
   }
 
-  private subscribeToShards(job: Job, channels: readonly string[]): void {
+  private subscribeToShards(job: MultiStepCommand, channels: readonly string[]): void {
     const bySlot = new Map(channels.map((channel) => [keySlot(channel), [] as string[]]));
     for (const channel of channels) bySlot.get(keySlot(channel))?.push(channel);
     if (bySlot.size > 1 && this.routing.context.settings.splitCommands === false) return job.end(CROSS_SLOT);
@@ -277,7 +282,7 @@ export class PushForwarder {
     });
   }
 
-  private unsubscribe(job: Job, family: SubscribeCommand, named: readonly string[]): void {
+  private unsubscribe(job: MultiStepCommand, family: SubscribeCommand, named: readonly string[]): void {
     const channels = named.length > 0 ? named : [...this.wanted[family]];
     if (this.feeds !== null) {
       const confirmations = this.confirm(family, channels, false);

@@ -8,7 +8,7 @@ import { Kind } from '../../commands/kinds.js';
 import { elementsOf, isErrorReply } from '../../framing/reply-scanner.js';
 import type { Shard } from '../map/shard.js';
 import { ANY_SHARD } from '../order/command-part.js';
-import type { Job, RoutingContext } from './job.js';
+import type { MultiStepCommand, RoutingContext } from './multi-step-command.js';
 import { aggregate, bulk, textIn } from './replies.js';
 import { isSlotCursor, SlotScan } from './slot-scan.js';
 
@@ -22,7 +22,7 @@ interface ScanTarget {
   readonly tag: number;
 }
 
-export function scan(job: Job): void {
+export function scan(job: MultiStepCommand): void {
   const cursor = job.args[1] ?? '';
   // Let a server produce the error for an invalid cursor.
   if (!/^[0-9]{1,30}$/.test(cursor)) {
@@ -34,7 +34,7 @@ export function scan(job: Job): void {
   else job.withShard(() => step(job, BigInt(cursor)));
 }
 
-function step(job: Job, cursor: bigint): void {
+function step(job: MultiStepCommand, cursor: bigint): void {
   const { routing } = job;
   const targets = scanTargetsOf(routing);
   const given = Number(cursor & BigInt(TAG_COUNT));

@@ -1,5 +1,5 @@
 /**
- * Refuses a script that calls a command for all shards (base/resp/all-shard-calls.ts), for nodes that do not guard scripts themselves. The proxy
+ * Refuses a script that calls a command for all shards (base/resp/cluster-wide-script-commands.ts), for nodes that do not guard scripts themselves. The proxy
  * can only read the source, so it also refuses a call that the script would not have reached.
  */
 import {
@@ -9,12 +9,12 @@ import {
   NO_SLOTS,
   scopeOfCall,
   slotOfPattern,
-} from '../../../base/resp/all-shard-calls.js';
+} from '../../../base/resp/cluster-wide-script-commands.js';
 import { toLowerAscii } from '../../../base/resp/ascii.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
 import { errorReply } from '../../proxy-replies.js';
 import type { ScriptStore } from '../../script-store.js';
-import type { RoutingContext } from './job.js';
+import type { RoutingContext } from './multi-step-command.js';
 
 const STRING = `'[^'\\n]*'|"[^"\\n]*"`;
 /** Comments are matched so that they are skipped. Then follow the name and the second argument of a call. */

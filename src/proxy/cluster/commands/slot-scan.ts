@@ -9,7 +9,7 @@ import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { beginningOf, elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
 import type { Shard } from '../map/shard.js';
-import type { Job } from './job.js';
+import type { MultiStepCommand } from './multi-step-command.js';
 import { aggregate, bulk, integerIn, textIn } from './replies.js';
 
 /** A cursor has 14 bits for the slot, and 37 for the position inside it (engine/commands/generic/slot-scan.ts). */
@@ -39,7 +39,7 @@ export class SlotScan {
    * @param giveUp called instead of ending the job if a node cannot list its slots
    */
   constructor(
-    private readonly job: Job,
+    private readonly job: MultiStepCommand,
     cursor: bigint | null,
     private readonly giveUp: () => void,
   ) {

@@ -8,7 +8,7 @@ import { Kind } from '../../commands/kinds.js';
 import { pooledCopy } from '../../framing/buffer-pool.js';
 import { errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
 import { errorReply, OK, QUEUED, TRANSACTION_FAILED, transactionFailedFor } from '../../proxy-replies.js';
-import type { Lane } from '../lanes/lane.js';
+import type { ShardConnection } from '../lanes/shard-connection.js';
 import {
   ANY_SHARD,
   commandOf,
@@ -17,8 +17,8 @@ import {
   Part,
   type PartCommand,
 } from '../order/command-part.js';
-import type { Job, RoutingContext } from './job.js';
-import { NO_SLOT } from './keys.js';
+import type { MultiStepCommand, RoutingContext } from './multi-step-command.js';
+import { NO_SLOT } from './command-slot.js';
 import { CROSS_SLOT, nullReply, withHint } from './replies.js';
 
 const MULTI = commandOf(['MULTI'], Kind.Multi);
@@ -46,7 +46,7 @@ interface OpenTransaction {
 
 interface Watch {
   readonly slot: number;
-  readonly lanes: Set<Lane>;
+  readonly lanes: Set<ShardConnection>;
   readonly usedAsking: boolean;
   /** Why EXEC must not run; null if it may. */
   verdict: 'changed' | 'several slots' | null;
@@ -86,7 +86,7 @@ export class Transactions {
   }
 
   /** Checks a user's permission with an empty transaction before its first real one. */
-  beginFirst(job: Job): void {
+  beginFirst(job: MultiStepCommand): void {
     const onReplies = ([reply]: readonly Buffer[]): void => {
       this.isPermitted = !isErrorReply(reply);
       if (this.isPermitted) this.begin(null);
@@ -142,7 +142,7 @@ export class Transactions {
     const [lane] = watch?.lanes ?? [];
     if (watch !== null && (watch.verdict !== null || watch.lanes.size > 1))
       return this.discard(number, changed);
-    const onReplies = (replies: readonly Buffer[], replyingLane: Lane | null): void => {
+    const onReplies = (replies: readonly Buffer[], replyingLane: ShardConnection | null): void => {
       // Only a part for a fixed shard sees its redirection as a reply.
       const isMoved = replyingLane === null && REDIRECTED.test(errorTextOf(replies[0]));
       for (const [position, own] of open.awaitingReply) {
@@ -172,7 +172,7 @@ export class Transactions {
     this.routing.replies.reply(number, reply);
   }
 
-  watchKeys(job: Job): void {
+  watchKeys(job: MultiStepCommand): void {
     const slots = new Set(job.args.slice(1).map(keySlot));
     const [slot = ANY_SHARD] = slots;
     if (this.watch !== null && slot >= 0) slots.add(this.watch.slot);
@@ -196,7 +196,7 @@ export class Transactions {
     this.watch = null;
   }
 
-  onLaneClosed(lane: Lane): void {
+  onLaneClosed(lane: ShardConnection): void {
     const { watch } = this;
     if (watch?.lanes.delete(lane) === true) watch.verdict ??= 'changed';
   }

@@ -1,7 +1,7 @@
 /** Learns what ROLE does not tell: which node answers at a master's address, what it can do, and whether its durable group has a quorum. */
 import { parseClusterNodes } from '../../../client/cluster-nodes.js';
 import { infoFields, type InfoFields } from '../../../client/info.js';
-import type { WatchedServer } from '../../servers/watched-server.js';
+import type { MonitoredServer } from '../../servers/monitored-server.js';
 
 /** The facts about a master, valid for one control connection. */
 export class MasterCheck {
@@ -12,7 +12,7 @@ export class MasterCheck {
   supportsProxyFeatures = false;
 
   constructor(
-    private readonly server: WatchedServer,
+    private readonly server: MonitoredServer,
     private readonly onChange: () => void,
   ) {}
 

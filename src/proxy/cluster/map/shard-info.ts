@@ -1,5 +1,5 @@
 /** Requests INFO from a shard's master on the proxy's control connection. Clients that wait for the same sections share one request. */
-import type { WatchedServer } from '../../servers/watched-server.js';
+import type { MonitoredServer } from '../../servers/monitored-server.js';
 
 /** Gets null if the master has refused or failed. */
 type Callback = (text: string | null) => void;
@@ -9,7 +9,7 @@ export class ShardInfo {
   private inFlight: Callback[] | null = null;
   private readonly waiting = new Map<string, Callback[]>();
 
-  constructor(private readonly shard: { readonly server: WatchedServer }) {}
+  constructor(private readonly shard: { readonly server: MonitoredServer }) {}
 
   /**
    * The response is at least as new as this call.

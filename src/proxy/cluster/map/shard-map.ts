@@ -25,7 +25,7 @@ import type { Timer } from '../../../base/platform/platform.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import type { ProxyContext } from '../../context.js';
-import { DORMANT_POLL_MS, IDLE_POLL_MS } from '../../servers/watched-server.js';
+import { DORMANT_POLL_MS, IDLE_POLL_MS } from '../../servers/monitored-server.js';
 import type { SlotReports } from './slot-reports.js';
 import { NodePoll } from './node-poll.js';
 import { Shard } from './shard.js';
@@ -68,7 +68,7 @@ export class ShardMap {
   available: readonly Shard[] = [];
   nodes: ReadonlyMap<string, ClusterNode> = new Map();
   problem = 'No node of the cluster has answered yet.';
-  /** The random token that Vedette nodes append to their redirections, so that scripts cannot forge them (cluster/redirection/fence.ts). */
+  /** The random token that Vedette nodes append to their redirections, so that scripts cannot forge them (cluster/redirection/pipeline-fence.ts). */
   readonly mark: string;
 
   private shards: Shard[] = [];
@@ -130,7 +130,7 @@ export class ShardMap {
       .join('\n');
   }
 
-  /** With a message backlog, subscribers can get each message from the shard where it was published (messages/feeds.ts). */
+  /** With a message backlog, subscribers can get each message from the shard where it was published (messages/subscriber-feeds.ts). */
   get hasMessageBacklog(): boolean {
     const owners = this.shards.filter(({ slotCount }) => slotCount > 0);
     return (

@@ -3,7 +3,7 @@ import { sameAddress, type HostAndPort } from '../../../client/address.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import type { ProxyContext } from '../../context.js';
 import type { Route } from '../../servers/route.js';
-import { WatchedServer, type ServerWatcher } from '../../servers/watched-server.js';
+import { MonitoredServer, type ServerWatcher } from '../../servers/monitored-server.js';
 import { MasterCheck } from './master-check.js';
 import { ShardInfo } from './shard-info.js';
 
@@ -23,7 +23,7 @@ export class Shard implements Route, ServerWatcher {
   /** By digest: `loaded` for scripts that need no SCRIPT LOAD here, or the store's script count at the time when the source was unknown. */
   readonly scripts = new Map<string, 'loaded' | number>();
   readonly info: ShardInfo = new ShardInfo(this);
-  server: WatchedServer;
+  server: MonitoredServer;
   name = 'a shard without slots';
   slotCount = 0;
   /** Counts the map changes in which this shard has lost slots. */
@@ -55,10 +55,10 @@ export class Shard implements Route, ServerWatcher {
   /** The last other node that was found at the master's address. */
   private unexpectedNodeId = '';
   private check: MasterCheck;
-  private usable: WatchedServer | null = null;
-  private lastUsed: WatchedServer | null = null;
+  private usable: MonitoredServer | null = null;
+  private lastUsed: MonitoredServer | null = null;
   private pausedAtMs: number | null = null;
-  private readonly formerMasters = new Map<WatchedServer, Timer>();
+  private readonly formerMasters = new Map<MonitoredServer, Timer>();
 
   /**
    * @param number identifies the shard in connection ids
@@ -72,7 +72,7 @@ export class Shard implements Route, ServerWatcher {
     private readonly onChange: () => void,
   ) {
     this.lostAtMs = context.platform.clock.monotonicMs();
-    this.server = new WatchedServer(context, address, POLL_INTERVAL_MS, this);
+    this.server = new MonitoredServer(context, address, POLL_INTERVAL_MS, this);
     this.check = new MasterCheck(this.server, onChange);
   }
 
@@ -109,13 +109,13 @@ export class Shard implements Route, ServerWatcher {
     );
   }
 
-  choose(): WatchedServer | null {
+  choose(): MonitoredServer | null {
     const { usable, isResponsive } = this.fallback ?? this;
     // Another node may have taken a silent master's address, and only Vedette verifies the id on each link.
     return isResponsive || usable?.isVedette === true ? usable : null;
   }
 
-  verdictOn(server: WatchedServer): 'use' | 'leave' {
+  verdictOn(server: MonitoredServer): 'use' | 'leave' {
     const shard = this.fallback ?? this;
     return server === shard.server && !shard.hasLeft && server.report?.role !== 'replica' ? 'use' : 'leave';
   }
@@ -124,18 +124,18 @@ export class Shard implements Route, ServerWatcher {
     return null;
   }
 
-  onReport(server: WatchedServer): void {
+  onReport(server: MonitoredServer): void {
     if (server !== this.server) return;
     if (server.report?.role === 'master') this.check.renew();
     this.warnOfUnexpectedNode();
     if (this.hasMaster !== this.isResponsive) this.onChange();
   }
 
-  doubts(server: WatchedServer): boolean {
+  doubts(server: MonitoredServer): boolean {
     return server === this.server && !this.hasMaster && !this.isRetired;
   }
 
-  onDisconnected(server: WatchedServer): void {
+  onDisconnected(server: MonitoredServer): void {
     if (server !== this.server) return;
     this.check = new MasterCheck(server, this.onChange);
     if (this.usable !== null) this.onChange();
@@ -158,7 +158,7 @@ export class Shard implements Route, ServerWatcher {
     };
     server.onReplaced();
     formerMasters.set(server, context.platform.timers.after(FORMER_MASTER_WATCH_MS, close));
-    this.server = new WatchedServer(context, address, POLL_INTERVAL_MS, this);
+    this.server = new MonitoredServer(context, address, POLL_INTERVAL_MS, this);
     this.check = new MasterCheck(this.server, this.onChange);
     return true;
   }
@@ -213,7 +213,7 @@ export class Shard implements Route, ServerWatcher {
     this.context.log.warning(`The master of ${this.name} is not found. ${this.problem}`);
   }
 
-  private recordChange(usable: WatchedServer | null, nowMs: number): void {
+  private recordChange(usable: MonitoredServer | null, nowMs: number): void {
     const { counters, log } = this.context;
     const { lastUsed } = this;
     if (usable === null) {

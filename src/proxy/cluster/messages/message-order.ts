@@ -7,10 +7,10 @@
  * waits for all other feeds when its node has a new epoch, has gained slots or imports this one, or when the map has another owner.
  */
 import { exceedsLimits, type ProxyContext } from '../../context.js';
-import type { Rank } from '../../messages/message-position.js';
+import type { Rank } from '../../messages/pubsub-backlog-position.js';
 import { Fifo } from '../order/fifo.js';
 import type { ReplyOrder } from '../order/reply-order.js';
-import type { Checkpoint, Feed } from './feed.js';
+import type { Checkpoint, ShardPubSubFeed } from './shard-pubsub-feed.js';
 
 /** What messages are ordered by: the slot of a shard channel, the key of a keyspace event, or null for all other messages. */
 export type Subject = number | string | null;
@@ -38,7 +38,7 @@ interface Queue {
 
 export class MessageOrder {
   heldCount = 0;
-  private readonly queues = new Map<Feed, Queue>();
+  private readonly queues = new Map<ShardPubSubFeed, Queue>();
   private heldBytes = 0;
   /** The checkpoints after which publishers may have left a shard, until they are reached or overtaken. */
   private losses: { readonly rank: number; readonly checkpoint: Checkpoint }[] = [];
@@ -60,7 +60,7 @@ export class MessageOrder {
     this.losses.push({ rank: this.lossCount++, checkpoint });
   }
 
-  add(feed: Feed, message: Buffer, { subject, rank: slotRank, checkpoints } = ORDINARY): void {
+  add(feed: ShardPubSubFeed, message: Buffer, { subject, rank: slotRank, checkpoints } = ORDINARY): void {
     const { queues } = this;
     if (queues.size + this.losses.length + checkpoints.length === 0) return this.replies.message(message);
     this.forgetLosses();
@@ -89,7 +89,7 @@ export class MessageOrder {
    * Passes on the messages whose turn has come. Returns a feed whose next message has no proven turn, or null.
    * @param isWorthWaiting false for a feed that may be away for long
    */
-  advance(isWorthWaiting: (feed: Feed) => boolean): Feed | null {
+  advance(isWorthWaiting: (feed: ShardPubSubFeed) => boolean): ShardPubSubFeed | null {
     const { queues } = this;
     const isAwaited = (checkpoint: Checkpoint): boolean =>
       !checkpoint.feed.hasReached(checkpoint) &&
@@ -120,7 +120,7 @@ export class MessageOrder {
     return false;
   }
 
-  private passFirst(feed: Feed, { messages, ranks }: Queue): void {
+  private passFirst(feed: ShardPubSubFeed, { messages, ranks }: Queue): void {
     const { bytes, subject, checkpoints } = messages.shift();
     ranks.get(subject)?.shift();
     if (ranks.get(subject)?.length === 0) ranks.delete(subject);

@@ -2,7 +2,7 @@
 import { encodeCommand } from '../../../base/resp/command-writer.js';
 import type { SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import type { Kind } from '../../commands/kinds.js';
-import type { Lane } from '../lanes/lane.js';
+import type { ShardConnection } from '../lanes/shard-connection.js';
 import type { Shard } from '../map/shard.js';
 
 /** Any available shard; one that the client uses already is preferred. */
@@ -31,7 +31,7 @@ export interface Subrequest {
   /** If set, large replies are kept in pooled buffers. Their holds are added here, and the subrequest releases them. */
   readonly holds?: SharedBuffer[];
   /** Gets a reply for each command, or none if the part was movable and its fixed shard has failed. */
-  readonly onReplies: (replies: readonly Buffer[], lane: Lane | null) => void;
+  readonly onReplies: (replies: readonly Buffer[], lane: ShardConnection | null) => void;
 }
 
 export class Part {

@@ -9,15 +9,15 @@
 import type { Timer } from '../../../base/platform/platform.js';
 import { encodeCommand } from '../../../base/resp/command-writer.js';
 import { Effect, effectOf, isBlocking, Kind } from '../../commands/kinds.js';
-import { hasOpenEnd } from '../../commands/stream-ends.js';
+import { hasOpenEnd } from '../../commands/xread-special-ids.js';
 import { withRemainingTimeout } from '../../commands/timeouts.js';
 import type { ProxyContext } from '../../context.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
 import { errorReply, noMaster, STREAM_END_LOST } from '../../proxy-replies.js';
 import type { CommandQueue } from '../../state/command-queue.js';
-import type { Lane } from '../lanes/lane.js';
-import type { Lanes } from '../lanes/lanes.js';
-import { digestIn, loadScript } from '../lanes/scripts.js';
+import type { ShardConnection } from '../lanes/shard-connection.js';
+import type { ShardConnections } from '../lanes/shard-connections.js';
+import { digestIn, loadScript } from '../lanes/script-preloading.js';
 import type { ShardMap } from '../map/shard-map.js';
 import type { Shard } from '../map/shard.js';
 import { Fifo } from './fifo.js';
@@ -63,7 +63,7 @@ export class Dispatcher {
     private readonly context: ProxyContext,
     private readonly map: ShardMap,
     private readonly queue: CommandQueue,
-    private readonly lanes: Lanes,
+    private readonly lanes: ShardConnections,
     private readonly replies: ReplyOrder,
     private readonly spread: number,
     private readonly advance: () => void,
@@ -115,7 +115,7 @@ export class Dispatcher {
     if (this.redirected.length === 0) this.resetRetries();
   }
 
-  onRedirected(part: Part, lane: Lane, redirection: Redirection): void {
+  onRedirected(part: Part, lane: ShardConnection, redirection: Redirection): void {
     const { kind, text, slot, address } = redirection;
     const { map } = this;
     const source = lane.shard;
@@ -165,14 +165,14 @@ export class Dispatcher {
   }
 
   /** Moves away from a shard that refuses connections. Returns false if a part of the lane needs that shard. */
-  leavesFullShard(lane: Lane): boolean {
+  leavesFullShard(lane: ShardConnection): boolean {
     const leaves = this.avoid(lane.shard) && lane.partsInFlight.every(fitsAnyShard);
     if (leaves) this.leave(lane);
     return leaves;
   }
 
   /** Requeues a part that a busy shard has refused. Returns false if no other shard can serve it. */
-  reroutes(part: Part, lane: Lane): boolean {
+  reroutes(part: Part, lane: ShardConnection): boolean {
     if (!fitsAnyShard(part) || !this.avoid(lane.shard)) return false;
     this.inFlight--;
     this.redirected.push(part);
@@ -192,7 +192,7 @@ export class Dispatcher {
     return this.map.available.some(({ avoidedUntilMs }) => avoidedUntilMs <= nowMs);
   }
 
-  private leave(lane: Lane): void {
+  private leave(lane: ShardConnection): void {
     const parts = lane.partsInFlight;
     this.lanes.close(lane);
     this.inFlight -= parts.length;
@@ -270,13 +270,13 @@ export class Dispatcher {
       ({ avoidedUntilMs, server }) => avoidedUntilMs <= nowMs && !server.isBusy,
     );
     const available = preferred.length > 0 ? preferred : map.available;
-    const isGood = (lane: Lane | null): boolean => lane !== null && available.includes(lane.shard);
+    const isGood = (lane: ShardConnection | null): boolean => lane !== null && available.includes(lane.shard);
     const lane = isGood(lanes.latest) ? lanes.latest : lanes.all.find(isGood);
     return lane?.shard ?? available.at(this.spread % Math.max(1, available.length)) ?? null;
   }
 
   /** Returns false if the part calls a script that an earlier part may still be loading. */
-  private write(part: Part, lane: Lane): boolean {
+  private write(part: Part, lane: ShardConnection): boolean {
     const { queue } = this;
     const { subrequest, number } = part;
     if (subrequest !== null) {
@@ -301,12 +301,12 @@ export class Dispatcher {
     return true;
   }
 
-  private provideScript(lane: Lane, bytes: Buffer, start: number, end: number): boolean {
+  private provideScript(lane: ShardConnection, bytes: Buffer, start: number, end: number): boolean {
     const digest = digestIn(bytes, start, end);
     return digest === null || loadScript(this.context, lane, digest) || this.inFlight === 0;
   }
 
-  private sendAsking(part: Part, lane: Lane): void {
+  private sendAsking(part: Part, lane: ShardConnection): void {
     if (part.importer !== null) lane.sendCommand(null, ASKING);
     part.usedAsking = part.importer !== null;
     part.importer = null;
@@ -368,7 +368,7 @@ function fitsAnyShard({ slot, shard, isMovable }: Part): boolean {
   return slot === ANY_SHARD && shard === null && isMovable;
 }
 
-function recordWrite(lane: Lane, kind: Kind): void {
+function recordWrite(lane: ShardConnection, kind: Kind): void {
   if (kind === Kind.Read || effectOf(kind) !== Effect.Data) return;
   lane.lossCountAtWrite ??= lane.shard.lossCount;
   lane.confirmedCounts = null;

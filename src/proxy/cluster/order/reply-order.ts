@@ -5,7 +5,7 @@ import type { ProxyContext } from '../../context.js';
 import type { Output } from '../../framing/output.js';
 import { isErrorReply } from '../../framing/reply-scanner.js';
 import type { CommandQueue } from '../../state/command-queue.js';
-import { EarlyReplies } from './early-replies.js';
+import { ReplyReorderBuffer } from './reply-reorder-buffer.js';
 import { Fifo } from './fifo.js';
 
 /** The first replies of a pipeline wait up to twice this long for those of the other shards, unless they are this large. */
@@ -26,7 +26,7 @@ interface ReplyOrderOwner {
 export class ReplyOrder {
   /** The commands whose replies are dropped because of CLIENT REPLY. Null until there is one. */
   private muted: Set<number> | null = null;
-  private readonly early: EarlyReplies;
+  private readonly early: ReplyReorderBuffer;
   private otherBytes = 0;
   private readonly messages = new Fifo<HeldMessage>();
   /**
@@ -51,7 +51,7 @@ export class ReplyOrder {
     private readonly context: ProxyContext,
     private readonly client: ReplyOrderOwner,
   ) {
-    this.early = new EarlyReplies(context.memory);
+    this.early = new ReplyReorderBuffer(context.memory);
   }
 
   /** The bytes that wait for an earlier reply. */

@@ -1,5 +1,5 @@
 /** The ground truth about a group with a careless operator. Its faults may exceed the guarantees, and its machines change. */
-import { hostsOf } from '../../../../src/member/model/layout.js';
+import { hostsOf } from '../../../../src/member/model/shard-layout.js';
 import { shortName } from '../../../../src/member/model/member-list.js';
 import type { PlannedMembers } from '../../plan/plan.js';
 import { machineName, PROXY, shardNumberOf } from '../../plan/server-names.js';

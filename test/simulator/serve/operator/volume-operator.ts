@@ -3,7 +3,7 @@
  * Such a run has several groups, so it has its own ground truth (checkers/known-dataset.ts).
  */
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
-import type { DataEvidence } from '../../../../src/member/model/dataset.js';
+import type { DataEvidence } from '../../../../src/member/model/dataset-identity.js';
 import { originOf } from '../../../../src/replication/dataset/identity.js';
 import { KnownDataset } from '../../checkers/known-dataset.js';
 import { oneOf, shuffled } from '../../plan/draw.js';

@@ -1,6 +1,6 @@
 /** Whether the servers of a group with `--shards` or `--cluster` are those of its layout, and agree on the slots. */
 import { SLOT_COUNT } from '../../../../src/base/resp/key-slot.js';
-import { isPlaced, shardName } from '../../../../src/member/model/layout.js';
+import { isPlaced, shardName } from '../../../../src/member/model/shard-layout.js';
 import { shortName } from '../../../../src/member/model/member-list.js';
 import { SHARD_SIZE } from '../../plan/server-names.js';
 import type { SimulatedWorld } from '../../world/simulated-world.js';

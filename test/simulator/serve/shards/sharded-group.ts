@@ -4,7 +4,7 @@ import {
   shardedLayoutOf,
   type NamedShard,
   type ShardedLayout,
-} from '../../../../src/member/model/layout.js';
+} from '../../../../src/member/model/shard-layout.js';
 import { shortName } from '../../../../src/member/model/member-list.js';
 import type { PlannedMembers } from '../../plan/plan.js';
 import { groupOf, machinesOf, PROXY } from '../../plan/server-names.js';

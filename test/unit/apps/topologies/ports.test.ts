@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { isPortFree, type PortPlatform } from '../../../../src/apps/topologies/ports/ports.js';
+import { isPortFree, type PortPlatform } from '../../../../src/apps/topologies/ports/port-availability.js';
 import { temporaryDirectory } from '../../../../src/apps/topologies/topology.js';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
 import type { Network, Processes } from '../../../../src/base/platform/platform.js';

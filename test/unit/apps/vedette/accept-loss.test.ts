@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
 import type { MemberName } from '../../../../src/member/model/member-list.js';
-import type { Screen } from '../../../../src/apps/vedette/screen.js';
+import type { OutputPrinter } from '../../../../src/apps/vedette/output-printer.js';
 import type { MemberClient } from '../../../../src/apps/vedette/serve/member-client.js';
 import { acceptLoss } from '../../../../src/apps/vedette/accept-loss/accept-loss.js';
 import { reportOf } from '../../../support/reports.js';
@@ -22,7 +22,11 @@ async function run(servers: object[], others: readonly object[] = [], leader?: s
   };
   const lines: string[] = [];
   const screen = { line: (text: string) => lines.push(text) };
-  await acceptLoss(access as unknown as MemberClient, screen as unknown as Screen, 'a:6379' as MemberName);
+  await acceptLoss(
+    access as unknown as MemberClient,
+    screen as unknown as OutputPrinter,
+    'a:6379' as MemberName,
+  );
   return lines;
 }
 

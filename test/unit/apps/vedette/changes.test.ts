@@ -1,8 +1,8 @@
 /** `vedette group changes` before a member that gives a prepared report. */
 import { expect, it } from 'vitest';
 import type { MemberName } from '../../../../src/member/model/member-list.js';
-import type { Screen } from '../../../../src/apps/vedette/screen.js';
-import { changes } from '../../../../src/apps/vedette/serve/access-commands.js';
+import type { OutputPrinter } from '../../../../src/apps/vedette/output-printer.js';
+import { changes } from '../../../../src/apps/vedette/serve/changes-and-secret-commands.js';
 import type { MemberClient } from '../../../../src/apps/vedette/serve/member-client.js';
 
 it.each([
@@ -19,6 +19,11 @@ it.each([
   const access = { ask: () => Promise.resolve(report), request: () => Promise.resolve({ report }) };
   const lines: string[] = [];
   const screen = { line: (text: string) => lines.push(text) };
-  await changes(access as unknown as MemberClient, screen as unknown as Screen, 'a:6379' as MemberName, {});
+  await changes(
+    access as unknown as MemberClient,
+    screen as unknown as OutputPrinter,
+    'a:6379' as MemberName,
+    {},
+  );
   expect(lines.slice(1)).toEqual(warns ? [expect.stringContaining('may be incomplete')] : []);
 });

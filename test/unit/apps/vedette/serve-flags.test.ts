@@ -1,7 +1,11 @@
 /** From the command line of `vedette serve` to the settings of a member. */
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { accessSettings, listOf, memberSettings } from '../../../../src/apps/vedette/serve/flag-settings.js';
+import {
+  accessSettings,
+  listOf,
+  memberSettings,
+} from '../../../../src/apps/vedette/serve/settings-from-flags.js';
 import { addServeCommand } from '../../../../src/apps/vedette/serve/serve-command.js';
 import type { ServeFlags } from '../../../../src/apps/vedette/serve/serve-flags.js';
 import type { Machine, MemberSettings } from '../../../../src/member/model/settings.js';

@@ -1,6 +1,6 @@
 /** The frames of a shared link and its virtual connections, over pipes that take and deliver bytes as a test decides. */
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_KNOBS } from '../../../../src/base/platform/knobs.js';
+import { DEFAULT_KNOBS } from '../../../../src/base/platform/tuning-constants.js';
 import type { Clock, Connection, ConnectionHandler, Timers } from '../../../../src/base/platform/platform.js';
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { Frame, FrameReader, writeHeader } from '../../../../src/base/multiplexing/frames.js';

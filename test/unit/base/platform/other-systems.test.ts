@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { dotFilePath } from '../../../../src/apps/vedette-cli/dot-file.js';
-import { truncateFile } from '../../../../src/operations/check/file-blocks.js';
-import { openFilesLimit } from '../../../../src/instance/launch/open-files.js';
+import { truncateFile } from '../../../../src/operations/check/file-block-io.js';
+import { openFilesLimit } from '../../../../src/instance/launch/open-files-limit.js';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
-import { startedProgram } from '../../../../src/base/platform/node/script-program.js';
+import { startedProgram } from '../../../../src/base/platform/node/node-script-launcher.js';
 import { socketName } from '../../../../src/base/platform/node/socket-path.js';
 
 /** The result of syncing a directory. */

@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { textOfReplacedFile } from '../../../../src/base/platform/in-place-replacement.js';
+import { textOfReplacedFile } from '../../../../src/base/platform/in-place-file-replacement.js';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
 import type { Disk } from '../../../../src/base/platform/platform.js';
 

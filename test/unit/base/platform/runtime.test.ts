@@ -1,7 +1,7 @@
 /** Servers only run on Node. On other runtimes an error is reported at once, because clients would otherwise wait for ever. */
 import { afterEach, expect, it, vi } from 'vitest';
 import { startServer } from '../../../../src/index.js';
-import { whyNoServers } from '../../../../src/base/platform/node/runtime.js';
+import { whyNoServers } from '../../../../src/base/platform/node/runtime-support-check.js';
 
 const { versions } = process;
 

@@ -1,6 +1,6 @@
 /** The virtual disk: the data that survives a kill or a power failure, and disk faults. */
 import { describe, expect, test } from 'vitest';
-import { textOfReplacedFile } from '../../../../src/base/platform/in-place-replacement.js';
+import { textOfReplacedFile } from '../../../../src/base/platform/in-place-file-replacement.js';
 import type { FileHandle, OpenMode } from '../../../../src/base/platform/platform.js';
 import {
   VirtualWorld,

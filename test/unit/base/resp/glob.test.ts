@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { matchesGlob } from '../../../../src/base/resp/glob.js';
-import { prepareGlob } from '../../../../src/base/resp/prepared-glob.js';
+import { prepareGlob } from '../../../../src/base/resp/compiled-glob.js';
 
 const HIGH = '\xe9';
 

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Connection } from '../../../../src/base/platform/platform.js';
-import { writeHeader } from '../../../../src/base/resp/number-bytes.js';
+import { writeHeader } from '../../../../src/base/resp/in-buffer-numbers.js';
 import { ChunkPool, OutputBuffer } from '../../../../src/base/resp/output-buffer.js';
 
 const CHUNK_BYTES = 16 * 1024;

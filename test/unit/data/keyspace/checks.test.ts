@@ -1,6 +1,6 @@
 /** The checks that make a wrong use of the byte store fail in every test. */
 import { expect, test } from 'vitest';
-import { allocateBlock, freeBlock } from '../../../../src/data/keyspace/store/blocks.js';
+import { allocateBlock, freeBlock } from '../../../../src/data/keyspace/store/block-allocator.js';
 import { FREED_BYTE, StaleHandle } from '../../../../src/data/keyspace/store/memory-checks.js';
 import { copyBytes } from '../../../../src/base/resp/buffer-operations.js';
 import { TestServer } from '../../../support/test-server.js';

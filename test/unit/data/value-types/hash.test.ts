@@ -4,7 +4,7 @@ import {
   DEFAULT_ENCODING_LIMITS,
   type EncodingLimits,
 } from '../../../../src/data/keyspace/encoding-limits.js';
-import { NEVER } from '../../../../src/data/keyspace/store/time-queue.js';
+import { NEVER } from '../../../../src/data/keyspace/store/expiry-queue.js';
 import { DetachedValue, TypeCode, type Value } from '../../../../src/data/keyspace/value.js';
 import { runToEnd } from '../../../../src/engine/persistence/rdb/value-writing.js';
 import { ValueTypeCode, type WritableRdbVersion } from '../../../../src/data/rdb/format.js';

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/data/keyspace/encoding-limits.js';
 import { DetachedValue, TypeCode, type Value } from '../../../../src/data/keyspace/value.js';
-import { searched } from '../../../../src/data/value-types/sorted-set/boundary.js';
+import { searched } from '../../../../src/data/value-types/sorted-set/range-boundary.js';
 import { SortedSet } from '../../../../src/data/value-types/sorted-set/sorted-set.js';
 import { SORTED_SET } from '../../../../src/data/value-types/sorted-set/type.js';
 

@@ -8,7 +8,7 @@ import {
 import { ServerConfig } from '../../../../src/base/config/server-config.js';
 import { composeDataServer } from '../../../../src/instance/launch/data-server.js';
 import { composeSentinelServer } from '../../../../src/instance/launch/sentinel-server.js';
-import type { ServiceDependencies } from '../../../../src/instance/launch/service.js';
+import type { ServiceDependencies } from '../../../../src/instance/launch/server-lifecycle.js';
 import { createLogger } from '../../../../src/base/log/logger.js';
 import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
 import type { Command } from '../../../../src/engine/server/dispatch/command.js';

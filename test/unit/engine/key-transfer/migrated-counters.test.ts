@@ -1,7 +1,7 @@
 /** Random MIGRATEs of counters that clients increment meanwhile, over a network that fails at random. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { GateRank, type Gate } from '../../../../src/engine/server/dispatch/gates.js';
+import { GateRank, type Gate } from '../../../../src/engine/server/dispatch/command-gates.js';
 import {
   type MemoryConnection,
   PORT,

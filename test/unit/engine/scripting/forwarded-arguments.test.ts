@@ -1,6 +1,6 @@
 /** A large argument that a script only passes to `redis.call` becomes no string. No script can tell the difference. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { findArgumentReads } from '../../../../src/engine/scripting/argument-reads.js';
+import { findArgumentReads } from '../../../../src/engine/scripting/argument-usage-analysis.js';
 import { ForwardedArgument } from '../../../../src/engine/scripting/forwarded-argument.js';
 import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { TestServer, type TestClient } from '../../../support/test-server.js';

@@ -1,7 +1,7 @@
 /** Compaction keeps the memory close to the data, and changes no data. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { useRegions } from '../../../../src/data/keyspace/store/blocks.js';
-import { Regions } from '../../../../src/data/keyspace/store/regions.js';
+import { useRegions } from '../../../../src/data/keyspace/store/block-allocator.js';
+import { RegionAllocator } from '../../../../src/data/keyspace/store/region-allocator.js';
 import { roundedSize } from '../../../../src/data/keyspace/store/block-sizes.js';
 import { SeededRandom } from '../../../../src/base/platform/virtual/seeded-random.js';
 import { digestOfEntry } from '../../../../src/engine/commands/debug/digest.js';
@@ -114,7 +114,7 @@ test('FLUSHALL frees all memory, and MEMORY PURGE does not wait', () => {
 
 test('blocks of regions never overlap, and their holes join', () => {
   const random = new SeededRandom('regions');
-  const regions = new Regions();
+  const regions = new RegionAllocator();
   const blocks: [Buffer, number][] = [];
   const free = (): void => {
     const [[block, mark]] = blocks.splice(random.integer(blocks.length), 1);

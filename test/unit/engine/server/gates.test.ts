@@ -1,6 +1,6 @@
 /** The checks before execution, and their precedence. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { GateRank, Gates, type Gate } from '../../../../src/engine/server/dispatch/gates.js';
+import { GateRank, CommandGates, type Gate } from '../../../../src/engine/server/dispatch/command-gates.js';
 import { errorReply } from '../../../support/resp.js';
 import { TestServer, type TestClient } from '../../../support/test-server.js';
 
@@ -33,7 +33,7 @@ describe('gates', () => {
   });
 
   test('a gate that is added twice is registered once', () => {
-    const gates = new Gates();
+    const gates = new CommandGates();
     const gate = refusing(GateRank.Busy, 'BUSY');
     gates.add(gate);
     gates.add(gate);

@@ -1,6 +1,6 @@
 /** RESTORE of a large value: other clients are served while it is read, and it takes effect in one step. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { GateRank } from '../../../../src/engine/server/dispatch/gates.js';
+import { GateRank } from '../../../../src/engine/server/dispatch/command-gates.js';
 import {
   type MemoryConnection,
   ReplicationWorld,

@@ -4,7 +4,7 @@ import { loadConfig } from '../../../../src/base/config/config-file.js';
 import { composeConfigText } from '../../../../src/base/config/config-writer.js';
 import { DIRECTIVES } from '../../../../src/base/config/directives/index.js';
 import { ServerConfig } from '../../../../src/base/config/server-config.js';
-import { isNumericAddress } from '../../../../src/base/platform/numeric-address.js';
+import { isNumericAddress } from '../../../../src/base/platform/ip-address.js';
 import { quoteBytes } from '../../../../src/base/resp/ascii.js';
 import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { ReplicationWorld, startPair } from '../../../support/replication-world.js';

@@ -1,6 +1,6 @@
 /** The server stays within the memory limit of its container, with and without `maxmemory`. */
 import { beforeEach, expect, test } from 'vitest';
-import { blockCounts } from '../../../../src/data/keyspace/store/blocks.js';
+import { blockCounts } from '../../../../src/data/keyspace/store/block-allocator.js';
 import { Persistence } from '../../../../src/engine/persistence/persistence.js';
 import { withFooter } from '../../../../src/engine/persistence/rdb/dump-payload.js';
 import { writeFunction } from '../../../../src/engine/persistence/rdb/writer.js';

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { OBSERVER_NAME } from '../../../../src/base/resp/well-known-names.js';
 import type { Client } from '../../../../src/engine/server/clients/client.js';
-import { WatchedServer } from '../../../../src/proxy/servers/watched-server.js';
+import { MonitoredServer } from '../../../../src/proxy/servers/monitored-server.js';
 import { patch } from '../../../simulation/mutations/patch.js';
 import { ProxiedCluster, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { MASTER, ProxiedGroup } from '../../../support/proxied-group.js';
@@ -193,10 +193,10 @@ describe('the write of a client that has closed', () => {
 
   test('runs before its cleanup if the proxy cannot announce the close', () => {
     const applied = patch(
-      WatchedServer,
+      MonitoredServer,
       'updateMode',
       (noteMode) =>
-        function (this: WatchedServer, info) {
+        function (this: MonitoredServer, info) {
           Object.defineProperty(this, 'sharesLinks', { get: () => false, set: () => undefined });
           noteMode.call(this, info);
         },

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Logger } from '../../../../src/base/log/logger.js';
 import type { Timer } from '../../../../src/base/platform/platform.js';
-import type { Pause } from '../../../../src/engine/server/dispatch/pause.js';
+import type { ClientPause } from '../../../../src/engine/server/dispatch/client-pause.js';
 import { Shutdown } from '../../../../src/engine/server/shutdown.js';
 import type { ShutdownOptions, ShutdownParticipant } from '../../../../src/engine/server/shutdown.js';
 
@@ -27,7 +27,7 @@ class Scene {
       warning: write,
       isEnabled: () => true,
     };
-    const pause: Pick<Pause, 'begin' | 'end'> = {
+    const pause: Pick<ClientPause, 'begin' | 'end'> = {
       begin: (purpose) => void this.events.push(`pause ${purpose}`),
       end: (purpose) => void this.events.push(`resume ${purpose}`),
     };

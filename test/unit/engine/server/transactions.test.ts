@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { errorReply } from '../../../support/resp.js';
 import { TestServer, type TestClient } from '../../../support/test-server.js';
-import { GateRank } from '../../../../src/engine/server/dispatch/gates.js';
+import { GateRank } from '../../../../src/engine/server/dispatch/command-gates.js';
 
 let server: TestServer;
 let client: TestClient;

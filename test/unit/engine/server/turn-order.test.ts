@@ -1,6 +1,6 @@
 /** The order of writes in a turn of the event loop: the log and the stream come before the replies. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { BeforeRepliesRank } from '../../../../src/engine/server/before-replies.js';
+import { BeforeRepliesRank } from '../../../../src/engine/server/pre-reply-hooks.js';
 import { TestServer, type TestClient } from '../../../support/test-server.js';
 
 let server: TestServer;

@@ -4,7 +4,7 @@ import {
   formatRecord,
   parseRecord,
   type GroupRecord,
-} from '../../../../src/failover/durable/group-record.js';
+} from '../../../../src/failover/durable/membership-record.js';
 import { nextRecord, type MembershipFacts } from '../../../../src/failover/durable/membership-change.js';
 import { declaredVoters } from '../../../../src/failover/durable/policies/declared-voters.js';
 import type { MemberId } from '../../../../src/failover/durable/term.js';

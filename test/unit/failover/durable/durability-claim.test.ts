@@ -1,8 +1,8 @@
 /** A server acknowledges nothing that would make a claim false which may be on its disk. */
 import { expect, test } from 'vitest';
 import { DurabilityClaims } from '../../../../src/failover/durable/durability-claim.js';
-import { SaveProgress } from '../../../../src/failover/durable/save-progress.js';
-import type { LogFacts } from '../../../../src/failover/durable/machine-types.js';
+import { StateSaveTracker } from '../../../../src/failover/durable/state-save-tracker.js';
+import type { LogFacts } from '../../../../src/failover/durable/state-machine-types.js';
 import { NO_TERM } from '../../../../src/failover/durable/term.js';
 
 const LOG: LogFacts = {
@@ -19,7 +19,7 @@ const LOG: LogFacts = {
 const OFFSETS = { writtenOffset: 90, syncedOffset: 30 };
 
 function newClaims(): { claims: DurabilityClaims; save: () => void } {
-  const saves = new SaveProgress();
+  const saves = new StateSaveTracker();
   const save = (): void => {
     saves.beginWrite(0);
     saves.endWrite(true, 0);

@@ -3,7 +3,7 @@ import {
   formatRecord,
   parseRecord,
   type GroupRecord,
-} from '../../../../src/failover/durable/group-record.js';
+} from '../../../../src/failover/durable/membership-record.js';
 import { type VoterStatus } from '../../../../src/failover/durable/voter-status.js';
 import {
   nextRecord,
@@ -14,7 +14,7 @@ import {
   guessedVoters,
   NO_HINTS,
   type PeerHints,
-} from '../../../../src/failover/durable/policies/guessed-voters.js';
+} from '../../../../src/failover/durable/policies/inferred-voters.js';
 import { NO_HISTORY } from '../../../../src/failover/durable/history-position.js';
 import { isCommitted, requirementsOf } from '../../../../src/failover/durable/quorum.js';
 import { decideElection } from '../../../../src/failover/durable/election-rule.js';

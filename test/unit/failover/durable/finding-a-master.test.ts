@@ -1,10 +1,10 @@
 /** Scripts of events in which the servers of a durable group have moved, restarted or lost their master. */
 import { describe, expect, it } from 'vitest';
 import type { VoterStatus } from '../../../../src/failover/durable/voter-status.js';
-import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
+import type { GroupRecord } from '../../../../src/failover/durable/membership-record.js';
 import { storedTerm } from '../../../../src/failover/durable/history-position.js';
-import { PassedOverCampaign } from '../../../../src/failover/durable/policies/directed-policy.js';
-import type { PollResult } from '../../../../src/failover/durable/machine-types.js';
+import { PassedOverCampaign } from '../../../../src/failover/durable/policies/sentinel-directed-policy.js';
+import type { PollResult } from '../../../../src/failover/durable/state-machine-types.js';
 import { DEFERRAL_MS } from '../../../../src/failover/durable/timeouts.js';
 import { responseOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';

@@ -1,12 +1,12 @@
 /** Scripts of events for the state machine of a durable group: what it saves before it speaks. */
 import { describe, expect, it } from 'vitest';
 import { formatVoterStatus, type VoterStatus } from '../../../../src/failover/durable/voter-status.js';
-import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
+import type { GroupRecord } from '../../../../src/failover/durable/membership-record.js';
 import type {
   PollResult,
   ReplicaLink,
   StartupState,
-} from '../../../../src/failover/durable/machine-types.js';
+} from '../../../../src/failover/durable/state-machine-types.js';
 import { STALL_MS } from '../../../../src/failover/durable/timeouts.js';
 import { responseOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
 import { memberId } from '../../../support/durable-world.js';

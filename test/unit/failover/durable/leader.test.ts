@@ -1,10 +1,10 @@
 /** When the master of a durable group changes its record, and whom it asks meanwhile. */
 import { describe, expect, it } from 'vitest';
 import type { VoterStatus } from '../../../../src/failover/durable/voter-status.js';
-import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
+import type { GroupRecord } from '../../../../src/failover/durable/membership-record.js';
 import { Leader } from '../../../../src/failover/durable/leader.js';
-import { Poller } from '../../../../src/failover/durable/poll.js';
-import type { ReplicaLink, ServerFacts, Step } from '../../../../src/failover/durable/machine-types.js';
+import { Poller } from '../../../../src/failover/durable/member-poll.js';
+import type { ReplicaLink, ServerFacts, Step } from '../../../../src/failover/durable/state-machine-types.js';
 import { REPLICA_SILENCE_MS } from '../../../../src/failover/durable/timeouts.js';
 import { responseOf, DrivenMachine } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';

@@ -1,8 +1,8 @@
 /** Which members the master of a durable group keeps. */
 import { describe, expect, it } from 'vitest';
-import type { GroupMember } from '../../../../src/failover/durable/group-record.js';
+import type { GroupMember } from '../../../../src/failover/durable/membership-record.js';
 import { nextRecord } from '../../../../src/failover/durable/membership-change.js';
-import { guessedVoters } from '../../../../src/failover/durable/policies/guessed-voters.js';
+import { guessedVoters } from '../../../../src/failover/durable/policies/inferred-voters.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';
 
 const at = (host: string) => ({ host, port: 6379 });

@@ -1,6 +1,6 @@
 /** What a witness and a replica do when they meet the master of another group. */
 import { describe, expect, it } from 'vitest';
-import { followingRefusal } from '../../../../src/failover/durable/follow-rules.js';
+import { followingRefusal } from '../../../../src/failover/durable/master-acceptance-rules.js';
 import { newWitness, witnessAfter } from '../../../../src/failover/durable/witness.js';
 import { responseOf } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';

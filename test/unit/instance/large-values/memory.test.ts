@@ -6,18 +6,18 @@ import {
   blockCounts,
   freeBlock,
   useRegions,
-} from '../../../../src/data/keyspace/store/blocks.js';
-import { LongBytes } from '../../../../src/data/keyspace/store/long-bytes.js';
-import { Regions, MIN_REGION_BYTES } from '../../../../src/data/keyspace/store/regions.js';
+} from '../../../../src/data/keyspace/store/block-allocator.js';
+import { LargeByteValue } from '../../../../src/data/keyspace/store/large-byte-value.js';
+import { RegionAllocator, MIN_REGION_BYTES } from '../../../../src/data/keyspace/store/region-allocator.js';
 import { Backlog } from '../../../../src/replication/backlog.js';
-import { BlockPool } from '../../../../src/replication/block-pool.js';
-import { START } from '../../../../src/replication/identity.js';
+import { BacklogBlockPool } from '../../../../src/replication/backlog-block-pool.js';
+import { START } from '../../../../src/replication/ids-and-offsets.js';
 
 const MIB = 1024 * 1024;
 const CONTENT = Buffer.from(Array.from({ length: MIB / 8 }, (_, n) => String(n).padStart(8)).join(''));
-let regions: Regions;
+let regions: RegionAllocator;
 
-beforeEach(() => useRegions((regions = new Regions())));
+beforeEach(() => useRegions((regions = new RegionAllocator())));
 afterEach(() => useRegions(null));
 
 function filledBuffer(): SharedBuffer {
@@ -38,7 +38,7 @@ it.each(['drained', 'retired'])(
   'a value that leaves a %s place does not disturb the other holders',
   (how) => {
     const [hole, shared] = [allocateBlock(MIB / 2), filledBuffer()];
-    const value = LongBytes.adopt(shared, 100, MIB - 100)!;
+    const value = LargeByteValue.adopt(shared, 100, MIB - 100)!;
     freeBlock(hole);
     if (how === 'drained') regions.beginDraining(2 * MIB);
     else regions.retire(0, Infinity);
@@ -52,7 +52,7 @@ it.each(['drained', 'retired'])(
 );
 
 it('a value does not keep a buffer that it fills only in part', () => {
-  expect(LongBytes.adopt(filledBuffer(), 0, 0.8 * MIB)).toBeNull();
+  expect(LargeByteValue.adopt(filledBuffer(), 0, 0.8 * MIB)).toBeNull();
 });
 
 it('the backlog copies the rest of a trimmed command once it is the last holder', () => {
@@ -83,7 +83,7 @@ it('the backlog does not keep a retired region in memory', () => {
 });
 
 it('a block pool prepares no more blocks than the backlog can use', () => {
-  const pool = new BlockPool(MIB / 16, MIB);
+  const pool = new BacklogBlockPool(MIB / 16, MIB);
   const takeAll = (): Buffer[] => {
     const block = pool.takePermanent();
     return block === null ? [] : [block, ...takeAll()];

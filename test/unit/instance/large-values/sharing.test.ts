@@ -5,12 +5,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
 import { createLogger } from '../../../../src/base/log/logger.js';
-import type { Knobs } from '../../../../src/base/platform/knobs.js';
+import type { Knobs } from '../../../../src/base/platform/tuning-constants.js';
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { OutputBuffer } from '../../../../src/base/resp/output-buffer.js';
 import { SharedBuffer } from '../../../../src/base/resp/shared-buffer.js';
 import { Entry } from '../../../../src/data/keyspace/entry.js';
-import { LongBytes } from '../../../../src/data/keyspace/store/long-bytes.js';
+import { LargeByteValue } from '../../../../src/data/keyspace/store/large-byte-value.js';
 import { CommandBuffer } from '../../../../src/engine/persistence/aof/command-buffer.js';
 import { Propagation } from '../../../../src/engine/server/dispatch/propagation.js';
 import { Transaction } from '../../../../src/engine/server/dispatch/transaction.js';
@@ -293,7 +293,7 @@ function withoutHold(owner: { readonly prototype: object }, method: string): Pat
 
 const MUTATIONS: Record<string, () => Patch[]> = {
   'a value is changed in place while others hold it': () =>
-    patchGetter(LongBytes, 'isHeldByOthers' as never, () => false as never),
+    patchGetter(LargeByteValue, 'isHeldByOthers' as never, () => false as never),
   'a reply is released before it is sent': () =>
     patch(
       OutputBuffer,

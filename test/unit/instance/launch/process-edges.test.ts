@@ -6,7 +6,7 @@ import {
   reportUnexpectedErrors,
 } from '../../../../src/instance/launch/bug-report.js';
 import { OomScore } from '../../../../src/instance/launch/oom-score.js';
-import { limitClients } from '../../../../src/instance/launch/open-files.js';
+import { limitClients } from '../../../../src/instance/launch/open-files-limit.js';
 import { shutDownOnSignals } from '../../../../src/instance/launch/signals.js';
 import type { Logger } from '../../../../src/base/log/logger.js';
 import type { HostProcess } from '../../../../src/base/platform/host-process.js';

@@ -6,7 +6,7 @@ import { createLogger } from '../../../../src/base/log/logger.js';
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { Proxy } from '../../../../src/proxy/proxy.js';
 import { SessionTable } from '../../../../src/instance/sessions/session-table.js';
-import { applySharedMark } from '../../../../src/instance/sessions/shared-mark.js';
+import { applySharedMark } from '../../../../src/instance/sessions/shared-session-mark.js';
 import type { VirtualConnection } from '../../../../src/base/multiplexing/virtual-connection.js';
 import {
   MASTER_NAME,

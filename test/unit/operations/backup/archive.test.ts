@@ -1,7 +1,10 @@
 /** The rules of the format, on archives that the test writes into memory. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { BackupError } from '../../../../src/operations/backup/errors.js';
-import { deleteExpired, writeIndexes } from '../../../../src/operations/backup/following/maintenance.js';
+import {
+  deleteExpired,
+  writeIndexes,
+} from '../../../../src/operations/backup/following/archive-maintenance.js';
 import { archiveClock } from '../../../../src/operations/backup/format/archive-clock.js';
 import {
   openArchive,
@@ -19,9 +22,9 @@ import {
   SNAPSHOTS,
 } from '../../../../src/operations/backup/format/object-names.js';
 import { planRestore, readSteps } from '../../../../src/operations/backup/format/restore-plan.js';
-import { encodeSegment } from '../../../../src/operations/backup/format/segments.js';
+import { encodeSegment } from '../../../../src/operations/backup/format/replication-stream-segments.js';
 import { writeManifest, writeSnapshot } from '../../../../src/operations/backup/format/snapshots.js';
-import { timelineOf } from '../../../../src/operations/backup/format/timeline.js';
+import { timelineOf } from '../../../../src/operations/backup/format/restore-point-timeline.js';
 import type { SegmentHeader, ShardState } from '../../../../src/operations/backup/format/types.js';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
 import { MemoryBackupLocation } from '../../../support/memory-backup-location.js';

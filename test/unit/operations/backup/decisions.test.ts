@@ -1,11 +1,11 @@
 /** The small pure parts of taking and following. */
 import { describe, expect, it } from 'vitest';
 import { CheckpointLog } from '../../../../src/operations/backup/following/checkpoint-log.js';
-import { shardStates } from '../../../../src/operations/backup/following/shard-states.js';
+import { shardStates } from '../../../../src/operations/backup/following/checkpoint-shard-states.js';
 import type { NodeState } from '../../../../src/operations/backup/taking/server-state.js';
-import { withoutSessions } from '../../../../src/operations/backup/taking/strip-sessions.js';
+import { withoutSessions } from '../../../../src/operations/backup/taking/strip-proxy-sessions.js';
 import { parseClusterNodes } from '../../../../src/client/cluster-nodes.js';
-import type { BackupReport } from '../../../../src/member/model/report.js';
+import type { BackupReport } from '../../../../src/member/model/status-report.js';
 import { SnapshotFrame } from '../../../../src/engine/persistence/snapshot/snapshot-frame.js';
 import { addressingsOf, isExcepted } from '../../../../src/base/platform/node/storage/s3-settings.js';
 import { partBytes } from '../../../../src/base/platform/node/storage/s3.js';

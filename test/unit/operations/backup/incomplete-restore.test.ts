@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { parseSlots } from '../../../../src/apps/vedette/backup/slot-ranges.js';
 import { abandonRestore } from '../../../../src/operations/backup/restoring/abandoned-restore.js';
 import type { RestoreRequest } from '../../../../src/operations/backup/restoring/request.js';
-import { Servers } from '../../../../src/operations/backup/taking/servers.js';
+import { SourceConnections } from '../../../../src/operations/backup/taking/source-connections.js';
 import { ClusterWorld, PORT } from '../../../support/cluster-world.js';
 import { MemoryBackupLocation } from '../../../support/memory-backup-location.js';
 import { SentinelWorld, SERVER_PORT } from '../../../support/sentinel-world.js';
@@ -63,7 +63,7 @@ describe('a server with an interrupted restore', () => {
   });
 
   it('refuses a transaction that was queued before', async () => {
-    const client = new Servers(backups.machine, {}, 1000);
+    const client = new SourceConnections(backups.machine, {}, 1000);
     await backups.finish(client.call(target.seeds[0], ['MULTI'], ['INCR', 'cart:1']));
     await interrupt({ pattern: 'cart:*' });
     await expect(backups.finish(client.call(target.seeds[0], ['EXEC']))).rejects.toThrow('RESTORING');

@@ -1,11 +1,11 @@
 /** Single backups and followers of simulated servers: whose place it is, and what does not end them. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { LocationFull } from '../../../../src/operations/backup/errors.js';
-import { deleteLost } from '../../../../src/operations/backup/following/lost-data-deletion.js';
+import { deleteLost } from '../../../../src/operations/backup/following/lost-dataset-backup-deletion.js';
 import { readCatalog } from '../../../../src/operations/backup/format/catalog.js';
-import { sparedLosses } from '../../../../src/operations/backup/format/lineage.js';
-import { timelineOf } from '../../../../src/operations/backup/format/timeline.js';
-import { keysOf } from '../../../../src/operations/backup/listing/overview.js';
+import { sparedLosses } from '../../../../src/operations/backup/format/dataset-lineage.js';
+import { timelineOf } from '../../../../src/operations/backup/format/restore-point-timeline.js';
+import { keysOf } from '../../../../src/operations/backup/listing/restore-point-overview.js';
 import { MemoryBackupLocation } from '../../../support/memory-backup-location.js';
 import { SentinelWorld, SERVER_PORT } from '../../../support/sentinel-world.js';
 import { SimulatedBackups, type Named } from '../../../support/simulated-backups.js';

@@ -2,11 +2,11 @@
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { BackupError } from '../../../../src/operations/backup/errors.js';
-import { deleteExpired } from '../../../../src/operations/backup/following/maintenance.js';
+import { deleteExpired } from '../../../../src/operations/backup/following/archive-maintenance.js';
 import { readCatalog } from '../../../../src/operations/backup/format/catalog.js';
-import { MARKER_KEY } from '../../../../src/operations/backup/format/restore-marker.js';
+import { MARKER_KEY } from '../../../../src/operations/backup/format/incomplete-restore-marker.js';
 import { isMidRestore, systemOf, writeSnapshot } from '../../../../src/operations/backup/format/snapshots.js';
-import { overviewOf } from '../../../../src/operations/backup/listing/overview.js';
+import { overviewOf } from '../../../../src/operations/backup/listing/restore-point-overview.js';
 import { readAll } from '../../../../src/operations/backup/backup-location.js';
 import { archiveSource } from '../../../../src/operations/backup/restoring/archive-source.js';
 import { walk } from '../../../../src/operations/backup/restoring/dataset.js';

@@ -3,7 +3,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { parseSlots } from '../../../../src/apps/vedette/backup/slot-ranges.js';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
 import { readCatalog } from '../../../../src/operations/backup/format/catalog.js';
-import { sparedLosses } from '../../../../src/operations/backup/format/lineage.js';
+import { sparedLosses } from '../../../../src/operations/backup/format/dataset-lineage.js';
 import type { RestoreRequest } from '../../../../src/operations/backup/restoring/request.js';
 import { ownerOf } from '../../../simulator/run/slot-move.js';
 import { ClusterWorld, PORT } from '../../../support/cluster-world.js';

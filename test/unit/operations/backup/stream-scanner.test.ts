@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { InvalidStream, StreamScanner } from '../../../../src/operations/backup/following/stream-scanner.js';
+import {
+  InvalidStream,
+  ReplicationStreamScanner,
+} from '../../../../src/operations/backup/following/replication-stream-scanner.js';
 import { encodeCommand } from '../../../../src/base/resp/command-writer.js';
 
 const streamOf = (...lines: string[]): Buffer =>
@@ -13,7 +16,7 @@ describe('the scanner of a stream', () => {
   it.each([1, 7, 4096, stream.length])(
     'hands over whole transactions and their marks from chunks of %i bytes',
     (size) => {
-      const scanner = new StreamScanner('id', 100);
+      const scanner = new ReplicationStreamScanner('id', 100);
       const taken = [];
       for (let at = 0; at < stream.length; at += size) {
         scanner.push(stream.subarray(at, at + size), 5);
@@ -31,7 +34,7 @@ describe('the scanner of a stream', () => {
   );
 
   it('forgets an incomplete transaction when the link ends', () => {
-    const scanner = new StreamScanner('id', 0);
+    const scanner = new ReplicationStreamScanner('id', 0);
     scanner.push(Buffer.concat([first, transaction.subarray(0, -3)]), 1);
     scanner.dropIncomplete();
     expect(scanner.offset).toBe(first.length);
@@ -50,7 +53,7 @@ describe('the scanner of a stream', () => {
   it.each(['session 12 user', 'message p4 newstext'])(
     'blanks the record %j, and keeps the offsets and other records',
     (text) => {
-      const scanner = new StreamScanner('id', 0);
+      const scanner = new ReplicationStreamScanner('id', 0);
       const withRecord = (record: string): Buffer =>
         Buffer.concat([encodeCommand(['REPLCONF', 'CAPA', record]), streamOf('REPLCONF CAPA other')]);
       scanner.push(withRecord(text), 0);
@@ -59,6 +62,6 @@ describe('the scanner of a stream', () => {
   );
 
   it.each(['+OK\r\n', '*1\r\n$x\r\n', '*99999999999999\r\n'])('refuses %j', (text) => {
-    expect(() => new StreamScanner('id', 0).push(Buffer.from(text), 0)).toThrow(InvalidStream);
+    expect(() => new ReplicationStreamScanner('id', 0).push(Buffer.from(text), 0)).toThrow(InvalidStream);
   });
 });

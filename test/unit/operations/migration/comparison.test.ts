@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimulatedSentinels } from '../../../simulator/world/simulated-sentinels.js';
-import { differenceOf } from '../../../../src/operations/migration/verifying/comparison.js';
+import { differenceOf } from '../../../../src/operations/migration/verifying/value-comparison.js';
 
 const TABLES = [
   'hash-max-listpack-entries 0',

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Reply } from '../../../../src/client/reply.js';
 import { accessOfSource, isGap } from '../../../../src/operations/migration/source/users-and-settings.js';
-import { withoutUnknownRules } from '../../../../src/operations/migration/target/unknown-rules.js';
+import { withoutUnknownRules } from '../../../../src/operations/migration/target/unsupported-acl-rules.js';
 import { TestServer } from '../../../support/test-server.js';
 
 async function planFor(lines: string[]) {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { readClusterLogLine } from '../../../../src/operations/monitoring/live/cluster-log.js';
-import { LogFollower } from '../../../../src/operations/monitoring/live/log-follower.js';
+import { LogTailer } from '../../../../src/operations/monitoring/live/log-tailer.js';
 
 const ID = 'd5a96cde5829bfe8beb75848e83d57bf23f56d2f';
 const OTHER = 'a9d15d8974170a46f0a2f9e9f82bc5c1c21e30a5';
@@ -57,7 +57,7 @@ test('a log is read from where it was, in whole lines', () => {
     }),
     readFileSync: () => content,
   };
-  const follower = new LogFollower(disk, '/log');
+  const follower = new LogTailer(disk, '/log');
   expect(follower.newLines()).toEqual([]);
   content = Buffer.from('old\none\ntw');
   expect(follower.newLines()).toEqual(['one']);

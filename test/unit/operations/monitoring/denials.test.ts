@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ReplyError } from '../../../../src/client/reply.js';
-import { Denials } from '../../../../src/operations/monitoring/reading/denials.js';
+import { DeniedCommands } from '../../../../src/operations/monitoring/reading/denied-commands.js';
 import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
 
 test.each([
@@ -8,7 +8,7 @@ test.each([
   ['SLOWLOG GET', 10],
 ])('a denied %s is sent %i times in 1000 minutes', async (line, expected) => {
   const world = new VirtualWorld();
-  const denials = new Denials(world.createProcess('watch').clock);
+  const denials = new DeniedCommands(world.createProcess('watch').clock);
   let sentCount = 0;
   const send = () => Promise.resolve(new ReplyError(`NOPERM ${++sentCount}`));
   for (let minute = 0; minute < 1000; minute++) {

@@ -1,31 +1,35 @@
 /** The load of whole members in virtual time, and their tools at full servers. */
 import { expect, onTestFinished, test } from 'vitest';
-import { LoadReader } from '../../../../src/operations/monitoring/load/load-reader.js';
-import { assess } from '../../../../src/operations/monitoring/model/assess.js';
-import { printableData } from '../../../../src/client/reply-text.js';
-import { Survey } from '../../../../src/operations/monitoring/reading/survey.js';
+import { WorkloadReader } from '../../../../src/operations/monitoring/load/workload-reader.js';
+import { assess } from '../../../../src/operations/monitoring/model/assess-topology.js';
+import { printableData } from '../../../../src/client/printable-text.js';
+import { TopologySurvey } from '../../../../src/operations/monitoring/reading/topology-survey.js';
 import { scrapeCommandInfo } from '../../../../src/operations/monitoring/web/command-metrics.js';
 import { Scrape } from '../../../../src/operations/monitoring/web/metrics.js';
 import { makeHarmful } from '../../../simulator/faults/harmful-commands.js';
 import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
-import { targetOfMembers } from '../../../../src/operations/monitoring/reading/member-target.js';
-import { fetchMembersLoad } from '../../../../src/apps/vedette/serve/members-load.js';
+import { targetOfMembers } from '../../../../src/operations/monitoring/reading/member-probe-target.js';
+import { fetchMembersLoad } from '../../../../src/apps/vedette/serve/member-load-query.js';
 import { settled, statusAt } from '../../../simulation/verdict/served-experiment.js';
 import { printed } from '../../../support/printed-status.js';
 import { call, connect, formed, restart, THREE, untilReady } from '../../../support/served-calls.js';
 
 /** Reads as the page of the first host does. */
-async function readerOf(world: ServedWorld, hosts = THREE.members, showsKeys = true): Promise<LoadReader> {
+async function readerOf(
+  world: ServedWorld,
+  hosts = THREE.members,
+  showsKeys = true,
+): Promise<WorkloadReader> {
   const process = world.virtualWorld.createProcess(`page-${world.nowMs}`);
   const reports = hosts.map((host) => world.machine(host).member!.report);
-  const survey = new Survey(process, {
+  const survey = new TopologySurvey(process, {
     ...targetOfMembers(reports[0].list, { password: PASSWORD }, () => reports),
     serverCredentials: world.machine(hosts[0]).member!.observerLogin!,
     queryMembersLoad: () => fetchMembersLoad(process, [PASSWORD], reports),
   });
   onTestFinished(() => survey.close());
   const status = assess(await settled(world, survey.readAll()), []);
-  return new LoadReader(process, { survey, status }, () => showsKeys);
+  return new WorkloadReader(process, { survey, status }, () => showsKeys);
 }
 
 function client(world: ServedWorld, host: string, name: string, port?: number) {

@@ -1,15 +1,15 @@
 /** The status promises no failure that a group would not survive, and gives no step that would harm it. */
 import { expect, test } from 'vitest';
 import { DISK_CHECK_MS, HEARTBEAT_MS } from '../../../../src/member/timeouts.js';
-import { assess } from '../../../../src/operations/monitoring/model/assess.js';
+import { assess } from '../../../../src/operations/monitoring/model/assess-topology.js';
 import type { Status } from '../../../../src/operations/monitoring/model/status.js';
 import type {
   InstanceResponse,
   Reading,
   Readings,
-} from '../../../../src/operations/monitoring/reading/reading.js';
+} from '../../../../src/operations/monitoring/reading/instance-responses.js';
 import { scrapeTopology } from '../../../../src/operations/monitoring/web/metrics.js';
-import { targetOfMembers } from '../../../../src/operations/monitoring/reading/member-target.js';
+import { targetOfMembers } from '../../../../src/operations/monitoring/reading/member-probe-target.js';
 import { parseMemberName, shortName } from '../../../../src/member/model/member-list.js';
 import { Bench } from '../../../simulation/verdict/bench.js';
 import { readingsAt, statusAt } from '../../../simulation/verdict/served-experiment.js';

@@ -2,9 +2,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { accessToMembers } from '../../../../src/apps/vedette/target-flags.js';
 import { parseMemberName } from '../../../../src/member/model/member-list.js';
-import type { BackupReport } from '../../../../src/member/model/report.js';
+import type { BackupReport } from '../../../../src/member/model/status-report.js';
 import { Monitor } from '../../../../src/operations/monitoring/live/monitor.js';
-import { assess } from '../../../../src/operations/monitoring/model/assess.js';
+import { assess } from '../../../../src/operations/monitoring/model/assess-topology.js';
 import { readingsAt, settled } from '../../../simulation/verdict/served-experiment.js';
 import { advanceWithPromises, CommandLine } from '../../../simulator/commands/command-line.js';
 import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';

@@ -5,7 +5,7 @@ import {
   eventOfMessage,
   eventsBetween,
   stepOf,
-} from '../../../../src/operations/monitoring/live/raw-events.js';
+} from '../../../../src/operations/monitoring/live/failover-event-translation.js';
 
 const REPLICA = 'slave b:2 b 2 @ m a 1';
 

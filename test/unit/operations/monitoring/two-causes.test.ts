@@ -1,7 +1,7 @@
 /** Two causes at once give two findings of `vedette status`, whichever member is asked. */
 import { expect, test } from 'vitest';
-import { headlineOf, titleOf } from '../../../../src/operations/monitoring/headline.js';
-import { assess } from '../../../../src/operations/monitoring/model/assess.js';
+import { headlineOf, titleOf } from '../../../../src/operations/monitoring/status-headline.js';
+import { assess } from '../../../../src/operations/monitoring/model/assess-topology.js';
 import { MISTAKES } from '../../../simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
 import { readingsAt, statusAt } from '../../../simulation/verdict/served-experiment.js';

@@ -1,7 +1,7 @@
 /** What `vedette status` says in the first seconds of a group that waits, and when its own machine has no name server. */
 import { expect, test } from 'vitest';
-import { assess } from '../../../../src/operations/monitoring/model/assess.js';
-import type { Report } from '../../../../src/member/model/report.js';
+import { assess } from '../../../../src/operations/monitoring/model/assess-topology.js';
+import type { Report } from '../../../../src/member/model/status-report.js';
 import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
 import { readingsAt, statusAt } from '../../../simulation/verdict/served-experiment.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../../support/served-calls.js';

@@ -1,10 +1,10 @@
 /** What the status says in a split brain, a stuck failover and a total outage, and what a monitor remembers meanwhile. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ReplyError } from '../../../../src/client/reply.js';
-import { headlineOf } from '../../../../src/operations/monitoring/headline.js';
+import { headlineOf } from '../../../../src/operations/monitoring/status-headline.js';
 import { Monitor } from '../../../../src/operations/monitoring/live/monitor.js';
 import type { Status } from '../../../../src/operations/monitoring/model/status.js';
-import type { Target } from '../../../../src/operations/monitoring/reading/survey.js';
+import type { Target } from '../../../../src/operations/monitoring/reading/topology-survey.js';
 import { healthOf } from '../../../../src/operations/monitoring/web/health.js';
 import { scrapeTopology } from '../../../../src/operations/monitoring/web/metrics.js';
 import { Bench, NAME, type Layout } from '../../../simulation/verdict/bench.js';

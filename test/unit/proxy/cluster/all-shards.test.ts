@@ -1,13 +1,13 @@
 /** The proxy of a cluster never answers for one shard as if for all. */
 // Needs its own process, because hasFrozenValues also counts the snapshots that earlier files have abandoned.
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { hasFrozenValues } from '../../../../src/data/keyspace/store/blocks.js';
+import { hasFrozenValues } from '../../../../src/data/keyspace/store/block-allocator.js';
 import { Value } from '../../../../src/data/keyspace/value.js';
-import { ALL_SHARDS } from '../../../../src/proxy/cluster/commands/all-shards.js';
-import { CONNECTIONS } from '../../../../src/proxy/cluster/commands/connections.js';
-import { SPLIT_STEPS } from '../../../../src/proxy/cluster/commands/keys.js';
-import { joinHistograms } from '../../../../src/proxy/cluster/commands/reports.js';
-import { NO_SLOTS, scopeOfCall } from '../../../../src/base/resp/all-shard-calls.js';
+import { ALL_SHARDS } from '../../../../src/proxy/cluster/commands/broadcast-commands.js';
+import { CONNECTIONS } from '../../../../src/proxy/cluster/commands/client-id-commands.js';
+import { SPLIT_STEPS } from '../../../../src/proxy/cluster/commands/command-slot.js';
+import { joinHistograms } from '../../../../src/proxy/cluster/commands/stats-reply-merging.js';
+import { NO_SLOTS, scopeOfCall } from '../../../../src/base/resp/cluster-wide-script-commands.js';
 import type { Command } from '../../../../src/engine/server/dispatch/command.js';
 import { ProxiedCluster, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { ErrorReply, parseReply, type TestReply } from '../../../support/resp.js';

@@ -2,7 +2,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Kind } from '../../../../src/proxy/commands/kinds.js';
 import { kindOfName } from '../../../../src/proxy/commands/command-table.js';
-import { firstKeyIndex, NO_SLOT, slotOfPlainCommand } from '../../../../src/proxy/cluster/commands/keys.js';
+import {
+  firstKeyIndex,
+  NO_SLOT,
+  slotOfPlainCommand,
+} from '../../../../src/proxy/cluster/commands/command-slot.js';
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { encodeCommand, requestOf } from '../../../../src/base/resp/command-writer.js';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';

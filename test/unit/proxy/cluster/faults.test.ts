@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { HostAndPort } from '../../../../src/client/address.js';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
-import { GateRank, type Gate } from '../../../../src/engine/server/dispatch/gates.js';
+import { GateRank, type Gate } from '../../../../src/engine/server/dispatch/command-gates.js';
 import { moveSlotsAtomically } from '../../../simulator/run/atomic-slot-move.js';
 import { ProxiedCluster, SERVED, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { ErrorReply } from '../../../support/resp.js';

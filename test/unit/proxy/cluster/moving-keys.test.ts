@@ -1,6 +1,6 @@
 /** No key escapes a command for all shards, or a script, by moving to another shard. */
 import { describe, expect, it } from 'vitest';
-import { GateRank } from '../../../../src/engine/server/dispatch/gates.js';
+import { GateRank } from '../../../../src/engine/server/dispatch/command-gates.js';
 import { PORT } from '../../../support/cluster-world.js';
 import { ProxiedCluster, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { ErrorReply } from '../../../support/resp.js';

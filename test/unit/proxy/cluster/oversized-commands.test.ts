@@ -1,6 +1,6 @@
 /** Commands above the default of `maxClientBytes` in front of a cluster. */
 import { expect, test } from 'vitest';
-import { DEFAULT_KNOBS } from '../../../../src/base/platform/knobs.js';
+import { DEFAULT_KNOBS } from '../../../../src/base/platform/tuning-constants.js';
 import { commandLimitBytes } from '../../../../src/proxy/cluster/oversized-commands.js';
 import { ProxiedCluster } from '../../../support/proxied-cluster.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { membershipsOf, type GroupRecord } from '../../../../src/failover/durable/group-record.js';
+import { membershipsOf, type GroupRecord } from '../../../../src/failover/durable/membership-record.js';
 import { isCommitted, requirementsOf } from '../../../../src/failover/durable/quorum.js';
 import type { MemberId } from '../../../../src/failover/durable/term.js';
 import { SeededRandom } from '../../../../src/base/platform/virtual/seeded-random.js';

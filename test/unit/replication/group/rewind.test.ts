@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { HistoryOffer } from '../../../../src/failover/durable/history-offer.js';
+import { RewindPoints } from '../../../../src/failover/durable/rewind-points.js';
 import { DEAD_WRITE, DivergedGroup } from '../../../support/diverged-group.js';
 
 const LIBRARY = "#!lua name=dead\nredis.register_function('dead', function() return 1 end)";
@@ -158,13 +158,13 @@ describe('the reply to REPLCONF HISTORY', () => {
 
   it('keeps its fields', () => {
     const text = `HISTORY 3.${group}@${group} 17 1 0 ${'b'.repeat(40)}:5:90 ${'c'.repeat(40)}:5:17`;
-    expect(HistoryOffer.parse(text)?.text).toBe(text);
+    expect(RewindPoints.parse(text)?.text).toBe(text);
   });
 
   it.each(['', 'ERR Unrecognized REPLCONF option: history', 'HISTORY 3 0 0 0 '])(
     'is no offer if it is "%s"',
     (text) => {
-      expect(HistoryOffer.parse(text)).toBeNull();
+      expect(RewindPoints.parse(text)).toBeNull();
     },
   );
 });

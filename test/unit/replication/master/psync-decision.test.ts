@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { branchOff, newHistory, toOffset, type ReplicationId } from '../../../../src/replication/identity.js';
+import {
+  branchOff,
+  newHistory,
+  toOffset,
+  type ReplicationId,
+} from '../../../../src/replication/ids-and-offsets.js';
 import { decidePsync } from '../../../../src/replication/master/psync-decision.js';
 
 const OWN = 'a'.repeat(40) as ReplicationId;

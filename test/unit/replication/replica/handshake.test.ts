@@ -4,7 +4,7 @@ import {
   type HandshakeOptions,
   type LogMessage,
 } from '../../../../src/replication/replica/handshake.js';
-import { toOffset, type ReplicationId } from '../../../../src/replication/identity.js';
+import { toOffset, type ReplicationId } from '../../../../src/replication/ids-and-offsets.js';
 
 const REPLID = '0123456789abcdef0123456789abcdef01234567' as ReplicationId;
 

@@ -14,7 +14,7 @@ import {
   defaultMasterSettings,
   type MasterSettings,
 } from '../../../../src/sentinel/configuration/master-settings.js';
-import { defaultPeriods } from '../../../../src/sentinel/periods.js';
+import { defaultPeriods } from '../../../../src/sentinel/timing-parameters.js';
 
 const ID = 'abcdef0123'.repeat(4);
 

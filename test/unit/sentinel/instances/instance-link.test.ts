@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { Logger } from '../../../../src/base/log/logger.js';
 import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
 import { InstanceLink, type LinkDependencies } from '../../../../src/sentinel/instances/instance-link.js';
-import { defaultPeriods } from '../../../../src/sentinel/periods.js';
+import { defaultPeriods } from '../../../../src/sentinel/timing-parameters.js';
 import { ScriptedInstance, serverScript } from '../../../support/scripted-instance.js';
 
 const ignore = (): undefined => undefined;

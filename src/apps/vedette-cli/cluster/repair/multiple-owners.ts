@@ -3,8 +3,8 @@
  * keys. A master that only has keys does not get the slot, because the claimant would delete those that clients use.
  */
 import type { ClusterNode } from '../node.js';
-import { countHeldKeysOf } from './held-keys.js';
-import { releaseSlot, claimSlot } from './ownership.js';
+import { countHeldKeysOf } from './slot-key-counts.js';
+import { releaseSlot, claimSlot } from './slot-ownership.js';
 import type { RepairContext } from './context.js';
 
 export async function repairMultipleOwners(

@@ -1,4 +1,4 @@
-/** Closes a slot that an interrupted move has left open. plan/open-slot.ts makes the decision. */
+/** Closes a slot that an interrupted move has left open. plan/open-slot-repair-plan.ts makes the decision. */
 import type { ClusterNode } from '../node.js';
 import {
   decideOpenSlot,
@@ -6,9 +6,9 @@ import {
   withMostKeys,
   type OpenSlotRoles,
   type SlotClaim,
-} from '../plan/open-slot.js';
-import { countHeldKeysOf } from './held-keys.js';
-import { releaseSlot, claimSlot } from './ownership.js';
+} from '../plan/open-slot-repair-plan.js';
+import { countHeldKeysOf } from './slot-key-counts.js';
+import { releaseSlot, claimSlot } from './slot-ownership.js';
 import type { RepairContext } from './context.js';
 
 /** The facts for the decision, after the owner has been selected. */

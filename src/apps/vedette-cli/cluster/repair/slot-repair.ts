@@ -5,7 +5,7 @@ import { ClusterManagerError, InputEnded } from '../errors.js';
 import { MoveLines } from '../move-progress.js';
 import type { ClusterNode } from '../node.js';
 import type { ClusterSession } from '../session.js';
-import { refuseOtherDatabases } from '../other-databases.js';
+import { refuseOtherDatabases } from '../multi-database-check.js';
 import { SlotMover } from '../slot-mover.js';
 import type { RepairContext } from './context.js';
 import { repairMultipleOwners } from './multiple-owners.js';

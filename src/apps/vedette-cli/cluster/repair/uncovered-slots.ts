@@ -4,8 +4,8 @@
  */
 import { SlotSet } from '../../../../cluster/view/slots.js';
 import { formatSlots, type ClusterNode } from '../node.js';
-import { countHeldKeys } from './held-keys.js';
-import { claimSlot } from './ownership.js';
+import { countHeldKeys } from './slot-key-counts.js';
+import { claimSlot } from './slot-ownership.js';
 import type { RepairContext } from './context.js';
 
 interface UncoveredSlot {

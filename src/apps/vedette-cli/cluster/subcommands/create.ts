@@ -1,12 +1,17 @@
 /** `create`: creates a cluster from empty nodes. */
 import { SlotSet } from '../../../../cluster/view/slots.js';
-import { waitForAgreement, waitForJoin, waitUntilAllSee, waitUntilServing } from '../agreement.js';
+import {
+  waitForAgreement,
+  waitForJoin,
+  waitUntilAllSee,
+  waitUntilServing,
+} from '../slot-config-agreement.js';
 import { checkCluster } from '../check.js';
 import { Cluster, requireClusterMode, requireEmpty } from '../cluster.js';
 import { ClusterManagerError } from '../errors.js';
 import { formatSlots, resolveAddress, type ClusterNode } from '../node.js';
 import { parseNodeAddress, type NodeAddress } from '../../../../client/cluster-nodes.js';
-import { allocate, countMasters, MIN_MASTERS, type Allocation } from '../plan/allocation.js';
+import { allocate, countMasters, MIN_MASTERS, type Allocation } from '../plan/slot-and-replica-allocation.js';
 import {
   affinityOf,
   improveAntiAffinity,

@@ -1,6 +1,6 @@
 /** `add-node` and `del-node`: add a node to a cluster, as a master without slots or as a replica, or remove one. */
 import { ReplyError } from '../../../../client/reply.js';
-import { waitForAgreement, waitForJoin, waitUntilAllSee } from '../agreement.js';
+import { waitForAgreement, waitForJoin, waitUntilAllSee } from '../slot-config-agreement.js';
 import { checkCluster } from '../check.js';
 import { Cluster, requireClusterMode, requireEmpty } from '../cluster.js';
 import { ClusterManagerError, NodeUnreachableError } from '../errors.js';

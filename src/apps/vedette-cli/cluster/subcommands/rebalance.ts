@@ -1,17 +1,17 @@
 /** `rebalance`: gives every master its share of the slots by weight. */
 import { supportsEscapeCodes } from '../../../../base/platform/terminal.js';
-import { waitForAgreement, waitUntilServing } from '../agreement.js';
+import { waitForAgreement, waitUntilServing } from '../slot-config-agreement.js';
 import { checkCluster } from '../check.js';
 import { Cluster } from '../cluster.js';
 import { ClusterManagerError } from '../errors.js';
-import { leadingFraction } from '../../leading-number.js';
+import { leadingFraction } from '../../number-parsing.js';
 import { MoveBar, MoveHashes } from '../move-progress.js';
 import { toLowerAscii } from '../../../../base/resp/ascii.js';
 import type { ClusterNode } from '../node.js';
 import { planRebalance, type Transfer } from '../plan/rebalance-plan.js';
 import { planReshard } from '../plan/reshard-plan.js';
 import type { ClusterSession } from '../session.js';
-import { moveSlots } from '../slot-moves.js';
+import { moveSlots } from '../slot-move-strategy.js';
 import { ANY_NODE, readAddress, type Subcommand } from './subcommand.js';
 
 export const rebalance: Subcommand = {

@@ -1,6 +1,6 @@
 /** `reshard`: moves slots from some or all masters to one master. Prompts for options that are missing on the command line. */
 import { supportsEscapeCodes } from '../../../../base/platform/terminal.js';
-import { waitForAgreement, waitUntilServing } from '../agreement.js';
+import { waitForAgreement, waitUntilServing } from '../slot-config-agreement.js';
 import { checkCluster } from '../check.js';
 import { Cluster } from '../cluster.js';
 import { ClusterManagerError } from '../errors.js';
@@ -8,7 +8,7 @@ import { MoveBar, MoveLines, type MoveProgress } from '../move-progress.js';
 import { sameId, type ClusterNode } from '../node.js';
 import { planReshard } from '../plan/reshard-plan.js';
 import type { ClusterSession } from '../session.js';
-import { moveSlots, type NodeMove } from '../slot-moves.js';
+import { moveSlots, type NodeMove } from '../slot-move-strategy.js';
 import { SLOT_COUNT } from '../../../../base/resp/key-slot.js';
 import { ANY_NODE, readAddress, type Subcommand } from './subcommand.js';
 

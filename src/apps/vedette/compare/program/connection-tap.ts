@@ -15,10 +15,10 @@ import {
   nameOf,
   prefixOf,
   type CommandFact,
-  type CommandFacts,
-} from './command-facts.js';
-import { Frames } from './frames.js';
-import type { Traffic, Write } from './traffic.js';
+  type CommandMetadata,
+} from './command-metadata.js';
+import { RespSplitter } from './resp-splitter.js';
+import type { RecordedTraffic, Write } from './recorded-traffic.js';
 
 /** The other end of a connection. */
 export interface Endpoint {
@@ -57,8 +57,8 @@ const READ_ARGUMENTS = 16;
 const READ_REPLY_BYTES = 64;
 
 export class ConnectionTap implements Tap {
-  private readonly commands = new Frames(new CommandScanner());
-  private readonly replies = new Frames(new ReplyScanner());
+  private readonly commands = new RespSplitter(new CommandScanner());
+  private readonly replies = new RespSplitter(new ReplyScanner());
   private pending: Pending[] = [];
   /** The reply to the first pending write, and the pushes behind it. */
   private held: Buffer[] = [];
@@ -71,8 +71,8 @@ export class ConnectionTap implements Tap {
   private isClosed = false;
 
   constructor(
-    private readonly traffic: Traffic,
-    private readonly facts: CommandFacts,
+    private readonly traffic: RecordedTraffic,
+    private readonly facts: CommandMetadata,
     private readonly endpoint: Endpoint,
   ) {}
 

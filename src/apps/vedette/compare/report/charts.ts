@@ -1,7 +1,7 @@
 /** The charts of one fault, as plain data for Chart.js. Pure. */
 import type { ChartConfiguration, ChartDataset } from 'chart.js';
 import { maxOf, sum } from '../../../../base/platform/arrays.js';
-import { firstOf, nameOfColumn } from '../column-statistics.js';
+import { firstOf, nameOfColumn } from '../topology-statistics.js';
 import type { ColumnResults, TrialResult } from '../results.js';
 import { median } from '../statistics.js';
 import type { Row } from './report.js';

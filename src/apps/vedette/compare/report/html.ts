@@ -4,7 +4,7 @@ import type { Platform } from '../../../../base/platform/platform.js';
 import { resultsFileOf } from '../results-file.js';
 import type { Cell } from '../verdict/scorecard.js';
 import { chartsOf, type ReportChart } from './charts.js';
-import { escape } from './markup.js';
+import { escape } from './markup-escaping.js';
 import { DRAW, STYLE } from './page-assets.js';
 import { STATUS_LABELS, type CauseSection, type Remark, type Report, type Row } from './report.js';
 import { TABLE_CAPTION, tableOf } from './table.js';

@@ -1,7 +1,7 @@
 /** Renders a report as JUnit XML: a suite for each topology, and a test case for each fault. Pure. */
-import { CAUSES } from '../verdict/causes.js';
+import { CAUSES } from '../verdict/failure-causes.js';
 import type { Cell } from '../verdict/scorecard.js';
-import { escape } from './markup.js';
+import { escape } from './markup-escaping.js';
 import type { Report } from './report.js';
 
 export function renderJunit({ cells, topologies, warnings, caption, setup }: Report): string {

@@ -1,9 +1,9 @@
 /** The content of a report. The terminal, HTML, Markdown and JUnit only arrange it. Pure. */
 import { counted } from '../../../../base/text/format.js';
-import { formatSeconds, nameOfColumn, triedOf } from '../column-statistics.js';
+import { formatSeconds, nameOfColumn, triedOf } from '../topology-statistics.js';
 import type { ColumnResults, CompareResults } from '../results.js';
 import { FAULT_TEXTS, type Fault, type Limits } from '../settings.js';
-import { CAUSES, type Cause } from '../verdict/causes.js';
+import { CAUSES, type Cause } from '../verdict/failure-causes.js';
 import { listOf, scorecardOf, type Cell, type Scorecard } from '../verdict/scorecard.js';
 
 export interface Report extends Scorecard {

@@ -1,5 +1,5 @@
 /** The table of figures for one fault, with a column for each topology. Pure. */
-import { totalOf as totalOfBudget } from '../budget.js';
+import { totalOf as totalOfBudget } from '../expected-outage.js';
 import {
   errorsOf,
   firstOf,
@@ -9,7 +9,7 @@ import {
   totalOf,
   uncheckedIn,
   type Spread,
-} from '../column-statistics.js';
+} from '../topology-statistics.js';
 import { PHASES, type ColumnResults, type Phase } from '../results.js';
 
 interface TableRow {

@@ -1,5 +1,5 @@
 /** Renders a report for a terminal of 80 columns. Pure. */
-import type { Screen } from '../../screen.js';
+import type { OutputPrinter } from '../../output-printer.js';
 import { COLUMNS, wrappedTable, wrapText } from '../../text-layout.js';
 import { STATUS_LABELS, type Report } from './report.js';
 import { TABLE_CAPTION, tableOf, type Table } from './table.js';
@@ -7,7 +7,7 @@ import { TABLE_CAPTION, tableOf, type Table } from './table.js';
 const SCORES_IN_A_LINE = 5;
 const FIGURES_IN_A_LINE = 4;
 
-export function renderTerminal(report: Report, { bold, green, red }: Screen['colors']): string[] {
+export function renderTerminal(report: Report, { bold, green, red }: OutputPrinter['colors']): string[] {
   const { verdict, warnings, topologies, rows, causes, notes, setup } = report;
   const scores = {
     headings: topologies,

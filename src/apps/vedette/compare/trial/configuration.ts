@@ -1,14 +1,14 @@
 /** Adapts the user's configuration for a trial, and lists all differences for the report. Pure. */
 import { linesWith } from '../../../topologies/configuration.js';
-import { GUARDS, guardSetting } from '../../../topologies/guards.js';
-import { CONTROL_USER, lastValue, type LineArgs } from '../../../topologies/imported/access.js';
+import { GUARDS, guardSetting } from '../../../topologies/data-loss-guard-setting.js';
+import { CONTROL_USER, lastValue, type LineArgs } from '../../../topologies/imported/imported-logins.js';
 import {
   textOfLines,
   type ImportedConfiguration,
 } from '../../../topologies/imported/imported-configuration.js';
 import { memberConfiguration } from '../../up/up-serve.js';
-import { identityOf, nameOfColumn } from '../column-statistics.js';
-import { MARKER_PREFIX } from '../program/traffic.js';
+import { identityOf, nameOfColumn } from '../topology-statistics.js';
+import { MARKER_PREFIX } from '../program/recorded-traffic.js';
 import { columnsOf, type Column, type CompareSettings } from '../settings.js';
 
 /** Null if the user gave no configuration files. */

@@ -1,6 +1,6 @@
 /** Starts the topology of a trial, and gives it one interface for Sentinel, Cluster and `vedette serve`. */
 import { formatAddress, type HostAndPort } from '../../../../client/address.js';
-import { LocalObserver } from '../../../../operations/monitoring/live/local-observer.js';
+import { LocalFailoverObserver } from '../../../../operations/monitoring/live/local-failover-observer.js';
 import { keySlot } from '../../../../base/resp/key-slot.js';
 import type { Platform } from '../../../../base/platform/platform.js';
 import { slotRanges } from '../../../topologies/cluster/cluster-formation.js';
@@ -12,7 +12,7 @@ import { SentinelRoles } from '../../../topologies/control/sentinel-roles.js';
 import { Timeline } from '../../../topologies/control/timeline.js';
 import { TopologyControl } from '../../../topologies/control/topology-control.js';
 import { connectingFrom, type FaultNetwork } from '../../../topologies/fault-network.js';
-import { lastValue } from '../../../topologies/imported/access.js';
+import { lastValue } from '../../../topologies/imported/imported-logins.js';
 import type { ImportedConfiguration } from '../../../topologies/imported/imported-configuration.js';
 import {
   importedSentinelSettings,
@@ -29,7 +29,7 @@ import {
   urlOf,
   withoutInherited,
   type Variables,
-} from '../../topology-variables.js';
+} from '../../exec-environment-variables.js';
 import { waitUntil } from '../../../topologies/wait.js';
 import { demonstrateServe, memberConfiguration } from '../../up/up-serve.js';
 import { timeoutMsOf, topologyOf, type Column, type CompareSettings } from '../settings.js';
@@ -40,7 +40,7 @@ import { HARNESS_SIDE } from './faults.js';
 interface StartedComponents {
   readonly topology: Topology;
   readonly roles: Roles;
-  readonly observer: LocalObserver;
+  readonly observer: LocalFailoverObserver;
   /** The master of each shard at the start. */
   readonly masters: readonly Member[];
   readonly proxy: HostAndPort | null;
@@ -153,7 +153,7 @@ async function startConfigured(
     return {
       topology,
       roles: new SentinelRoles(topology),
-      observer: new LocalObserver(platform, topology),
+      observer: new LocalFailoverObserver(platform, topology),
       masters: [topology.firstMaster],
       proxy: topology.proxy?.address ?? null,
       sentinels: { addresses: topology.sentinelAddresses, masterName: topology.masterName },
@@ -175,7 +175,7 @@ async function startConfigured(
   return {
     topology,
     roles: new NodeRoles(topology),
-    observer: new LocalObserver(platform, topology),
+    observer: new LocalFailoverObserver(platform, topology),
     masters: topology.firstMasters,
     proxy: topology.proxy?.address ?? null,
     sentinels: null,

@@ -10,9 +10,9 @@ import {
   findBlockingLines,
   withBlockingLines,
   type Symptom,
-} from '../../../topologies/imported/blocking-lines.js';
+} from '../../../topologies/imported/config-line-diagnosis.js';
 import { VolatileDisk } from '../../../topologies/volatile-disk.js';
-import { electionRetryMs } from '../budget.js';
+import { electionRetryMs } from '../expected-outage.js';
 import { needsFailover, timeoutMsOf } from '../settings.js';
 import { hasUnsyncedWrites } from './configuration.js';
 import { endFault, injectFault, LASTING_TIMEOUTS, needsNetwork, type FaultContext } from './faults.js';
@@ -20,7 +20,7 @@ import type { Load, OpenLoad, TrialContext } from './load.js';
 import type { Observation, TimedEvent } from './observation.js';
 import { activitiesOf, regularWrites, strandedAt, writtenTo, type Operation } from './operations.js';
 import { serverName, startTrialTopology } from './trial-topology.js';
-import { runUserCheck } from './user-check.js';
+import { runUserCheck } from './user-check-command.js';
 
 export const WARM_UP_MS = 1000;
 /** The fault begins at a random time within this range, because its effect depends on the time since the last ping. */

@@ -8,7 +8,7 @@ import {
   totalOf,
   triedOf,
   uncheckedIn,
-} from '../column-statistics.js';
+} from '../topology-statistics.js';
 import type { ColumnResults, CompareResults, TrialResult } from '../results.js';
 import { needsFailover, type Fault, type Limits } from '../settings.js';
 import {
@@ -18,8 +18,8 @@ import {
   baselinePauseMs,
   type Cause,
   type Finding,
-} from './causes.js';
-import { remediesOf } from './remedies.js';
+} from './failure-causes.js';
+import { remediesOf } from './suggested-fixes.js';
 
 /** Enough for an election and a client's timeout. A cluster may need twice its failure timeout to agree on a failure. */
 const DEFAULT_PAUSE_MARGIN_MS = 5000;

@@ -9,7 +9,7 @@ import {
   UNLISTED,
   type ByteRange,
   type Storage,
-} from '../../storage.js';
+} from '../../backup-storage.js';
 import { codeOf, systemErrorText, ignoringErrors } from '../../system-errors.js';
 import { machineName } from '../machine.js';
 import { chownToOwnerOf } from '../file-ownership.js';

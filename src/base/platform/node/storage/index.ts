@@ -1,11 +1,11 @@
 /** Adds the real backup storages to a platform. They are not part of every platform, so that servers do not load them. */
 import { realpath } from 'node:fs/promises';
 import type { Platform } from '../../platform.js';
-import type { StorageAccess, StoragePlatform } from '../../storage.js';
+import type { StorageAccess, StoragePlatform } from '../../backup-storage.js';
 import { ignoringErrors } from '../../system-errors.js';
-import { spool, uncompressed } from '../input-streams.js';
+import { spool, uncompressed } from '../input-spooling.js';
 import { chownToOwnerOf } from '../file-ownership.js';
-import { decryptor, encryptor } from './age.js';
+import { decryptor, encryptor } from './age-encryption.js';
 import { DirectoryStorage } from './directory-storage.js';
 import { S3Storage } from './s3.js';
 

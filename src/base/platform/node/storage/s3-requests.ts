@@ -2,7 +2,7 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { delay } from '../../delay.js';
 import type { Platform, Timer } from '../../platform.js';
-import { StorageError } from '../../storage.js';
+import { StorageError } from '../../backup-storage.js';
 import { systemErrorText } from '../../system-errors.js';
 import { clientsFor, type Sdk } from './s3-settings.js';
 

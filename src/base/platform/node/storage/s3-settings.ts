@@ -4,7 +4,7 @@ import type { NodeHttpHandler } from '@smithy/node-http-handler';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import type { Processes } from '../../platform.js';
-import { StorageError } from '../../storage.js';
+import { StorageError } from '../../backup-storage.js';
 import { systemErrorText } from '../../system-errors.js';
 import type * as sdkModule from './aws-sdk.js';
 

@@ -1,6 +1,6 @@
 /** A prefix in a bucket of an S3 server as a storage. It keeps to what AWS, R2, B2, GCS and MinIO have in common. */
 import { createHash } from 'node:crypto';
-import { StorageError, type ByteRange, type Storage } from '../../storage.js';
+import { StorageError, type ByteRange, type Storage } from '../../backup-storage.js';
 import { MIB } from '../../units.js';
 import { notFromS3, S3Failure, S3Requests, ignoringResponses, type S3Platform } from './s3-requests.js';
 

@@ -11,7 +11,7 @@ import { TlsConnection } from './connection.js';
 import { certificateError } from './errors.js';
 import type { Handshake, HandshakeThrottle } from './handshake-throttle.js';
 import type { HandshakeQueue } from './handshake-queue.js';
-import { tlsLibrary } from './library.js';
+import { tlsLibrary } from './lazy-tls-module.js';
 import { secureContextOf } from './secure-context.js';
 
 /**

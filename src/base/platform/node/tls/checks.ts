@@ -10,7 +10,7 @@ import {
   type TlsSettingsPart,
 } from '../../tls.js';
 import { reasonOf } from './errors.js';
-import { tlsLibrary } from './library.js';
+import { tlsLibrary } from './lazy-tls-module.js';
 import { readCertificates } from './pem.js';
 import { hasSecureContext, secureContextOf } from './secure-context.js';
 

@@ -4,7 +4,7 @@
  */
 import { TlsError, type TlsSettings } from '../../tls.js';
 import { reasonOf } from './errors.js';
-import { tlsLibrary } from './library.js';
+import { tlsLibrary } from './lazy-tls-module.js';
 
 const DEFAULT_SUITES = 'TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256';
 const SEPARATORS = /[:,; ]/;

@@ -5,10 +5,10 @@ import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../
 import { TlsError, type TlsClientSettings } from '../../tls.js';
 import type { ReadBuffer } from '../read-buffer.js';
 import { readToTheEnd } from '../read-before-close.js';
-import type { SocketLookUp } from '../socket-look-up.js';
+import type { SocketDnsLookup } from '../socket-dns-lookup.js';
 import { TlsConnection } from './connection.js';
 import { certificateError, subjectOf } from './errors.js';
-import { tlsLibrary } from './library.js';
+import { tlsLibrary } from './lazy-tls-module.js';
 import { secureContextOf } from './secure-context.js';
 
 /** Node's types lack the options of the stream. */
@@ -26,7 +26,7 @@ export function openTlsConnection(
   settings: TlsClientSettings,
   handler: ConnectionHandler,
   readBuffer: ReadBuffer,
-  lookUp: SocketLookUp,
+  lookUp: SocketDnsLookup,
 ): Connection {
   const host = 'host' in address ? address.host : '';
   const name = settings.serverName ?? host;

@@ -7,7 +7,7 @@ import { constants, createHash } from 'node:crypto';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import type { TlsProtocol, TlsServerSettings, TlsSettings } from '../../tls.js';
 import { cipherOption } from './ciphers.js';
-import { tlsLibrary } from './library.js';
+import { tlsLibrary } from './lazy-tls-module.js';
 import { readCertificates } from './pem.js';
 
 const DEFAULT_PROTOCOLS: readonly TlsProtocol[] = ['TLSv1.2', 'TLSv1.3'];

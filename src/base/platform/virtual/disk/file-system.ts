@@ -5,7 +5,7 @@
  * a sync of its directory. A failed sync loses the bytes that it should have written. Creating and removing directories is durable
  * immediately. Paths are absolute and normalised. Operations throw errors like those of the system.
  */
-import type { InPlaceChange } from '../../in-place-replacement.js';
+import type { InPlaceChange } from '../../in-place-file-replacement.js';
 import type { FileIdentity, FileStatus, OpenMode } from '../../platform.js';
 import { drawMs, type Duration } from '../duration.js';
 import type { SeededRandom } from '../seeded-random.js';
@@ -13,7 +13,7 @@ import { systemError } from '../system-error.js';
 import { DiskFaults, type DiskOperation } from './disk-faults.js';
 import { FileContent } from './file-content.js';
 import { nameOf, parentOf } from './paths.js';
-import { Writers } from './writers.js';
+import { ConcurrentWriterDetector } from './concurrent-writer-detector.js';
 
 export interface VirtualFile {
   readonly id: string;
@@ -50,7 +50,7 @@ const EXECUTE_BITS = 0o111;
 
 export class FileSystem {
   readonly faults: DiskFaults;
-  readonly writers = new Writers();
+  readonly writers = new ConcurrentWriterDetector();
   /** The duration of an fsync, and of other operations. May be changed at any time. */
   syncLatency: Duration;
   latency: Duration;

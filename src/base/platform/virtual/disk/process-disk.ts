@@ -12,8 +12,8 @@ import type {
   Processes,
   Randomness,
 } from '../../platform.js';
-import { isRenameRefusal, isText, stepsInPlace } from '../../in-place-replacement.js';
-import { bytesFor, bytesInPlace } from '../../replacement-content.js';
+import { isRenameRefusal, isText, stepsInPlace } from '../../in-place-file-replacement.js';
+import { bytesFor, bytesInPlace } from '../../file-replacement-content.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../../temporary-paths.js';
 import type { DiskOperation } from './disk-faults.js';
 import { VirtualFileHandle } from './file-handle.js';

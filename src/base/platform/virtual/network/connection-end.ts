@@ -9,7 +9,7 @@ import { IGNORING_HANDLER } from '../../ignoring-handler.js';
 import type { Connection, ConnectionHandler } from '../../platform.js';
 import type { VirtualProcess } from '../virtual-process.js';
 import { systemError } from '../system-error.js';
-import type { Party } from './party.js';
+import type { Party } from './fault-endpoint.js';
 import { Pipe, type PipeOwner, type Segment } from './pipe.js';
 
 export interface EndAddress {

@@ -5,7 +5,7 @@ import { systemError } from '../system-error.js';
 import { ConnectionEnd, type EndAddress } from './connection-end.js';
 import type { VirtualListener } from './listener.js';
 import type { VirtualNetwork } from './network.js';
-import type { Party } from './party.js';
+import type { Party } from './fault-endpoint.js';
 
 /** A client repeats its request after this time if the network or a full backlog has dropped it. */
 const RETRY_MS = 1000;

@@ -1,7 +1,7 @@
 /** The partitions and latencies of the network. Names are those of processes or hosts. */
 import { drawMs, type Duration } from '../duration.js';
 import type { SeededRandom } from '../seeded-random.js';
-import { isNamed, type Party } from './party.js';
+import { isNamed, type Party } from './fault-endpoint.js';
 
 export type Names = string | readonly string[];
 

@@ -10,13 +10,13 @@ import type { SeededRandom } from '../seeded-random.js';
 import type { VirtualWorld, WorldOptions } from '../world.js';
 import type { ConnectionEnd } from './connection-end.js';
 import type { Handshake } from './handshake.js';
-import { Impairments, type Impairment } from './impairments.js';
+import { LossyLinks, type Impairment } from './lossy-links.js';
 import { LinkFaults, toSet, type Names } from './link-faults.js';
 import type { VirtualListener } from './listener.js';
 import { NameService } from './name-service.js';
-import { isNamed } from './party.js';
+import { isNamed } from './fault-endpoint.js';
 import type { Pipe } from './pipe.js';
-import { SharedAddresses } from './shared-addresses.js';
+import { AddressTranslation } from './address-translation.js';
 
 const DEFAULT_LATENCY_MS = 0.5;
 const DEFAULT_LOOPBACK_LATENCY_MS = 0.05;
@@ -40,11 +40,11 @@ export class VirtualNetwork {
   retransmissionLimitMs = RETRANSMISSION_LIMIT_MS;
   /** The names of hosts resolve by default. */
   readonly names = new NameService();
-  readonly sharedAddresses = new SharedAddresses();
+  readonly sharedAddresses = new AddressTranslation();
 
   /** The following members are for the parts of the network. */
   readonly links: LinkFaults;
-  readonly impairments: Impairments;
+  readonly impairments: LossyLinks;
   readonly heldPipes = new Set<Pipe>();
   readonly heldHandshakes = new Set<Handshake>();
   private readonly random: SeededRandom;
@@ -58,7 +58,7 @@ export class VirtualNetwork {
   ) {
     this.random = world.randomFor('network');
     this.socketBufferBytes = options.socketBufferBytes ?? DEFAULT_SOCKET_BUFFER_BYTES;
-    this.impairments = new Impairments(world.randomFor('packet loss'));
+    this.impairments = new LossyLinks(world.randomFor('packet loss'));
     this.links = new LinkFaults(
       world.randomFor('latency'),
       options.latency ?? DEFAULT_LATENCY_MS,

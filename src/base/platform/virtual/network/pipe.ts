@@ -5,7 +5,7 @@
  * it is healed, like TCP's retransmissions, or until the sender gives up.
  */
 import type { ProcessEvent, VirtualWorld } from '../world.js';
-import type { Flow } from './impairments.js';
+import type { Flow } from './lossy-links.js';
 
 export type Segment =
   | { readonly kind: 'data'; readonly bytes: Buffer }

@@ -1,6 +1,6 @@
 /** The Network of a virtual process. */
 import { DnsCache, movedError } from '../../dns-cache.js';
-import { isNumericAddress } from '../../numeric-address.js';
+import { isNumericAddress } from '../../ip-address.js';
 import type {
   Address,
   AddressBook,

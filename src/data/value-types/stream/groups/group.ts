@@ -1,5 +1,5 @@
 /** A consumer group of a stream: its position, its consumers and its pending entries. */
-import { NamedItems, NAMED_ITEM_BYTES } from '../named-items.js';
+import { NameIndex, NAMED_ITEM_BYTES } from '../name-index.js';
 import type { Totals } from '../large-stream.js';
 import { StreamId } from '../stream-id.js';
 import { PendingEntries } from './pending-entries.js';
@@ -20,7 +20,7 @@ export interface Consumer {
 
 export class Group {
   readonly lastDeliveredId = new StreamId();
-  readonly consumers = new NamedItems<Consumer>();
+  readonly consumers = new NameIndex<Consumer>();
   readonly pending: PendingEntries;
   private readonly byNumber: (Consumer | null)[] = [null];
   private freeNumbers: number[] = [];

@@ -7,7 +7,7 @@
 import type { Totals } from '../large-stream.js';
 import { MIN_ID, StreamId, WORD } from '../stream-id.js';
 import type { Consumer } from './group.js';
-import { SortedRows } from './sorted-rows.js';
+import { PagedSortedTable } from './paged-sorted-table.js';
 
 const ID_WORDS = 4;
 
@@ -48,10 +48,10 @@ const current = new PendingEntry();
 
 export class PendingEntries {
   releasedCount = 0;
-  private readonly byId: SortedRows;
-  private readonly byOwner: SortedRows;
+  private readonly byId: PagedSortedTable;
+  private readonly byOwner: PagedSortedTable;
   /** Only XNACK and the option CLAIM need this index, so it is built at their first use. */
-  private byTime: SortedRows | null = null;
+  private byTime: PagedSortedTable | null = null;
   private order = 0;
 
   /** @param consumers by their numbers */
@@ -59,8 +59,8 @@ export class PendingEntries {
     private readonly totals: Totals,
     private readonly consumers: readonly (Consumer | null)[],
   ) {
-    this.byId = new SortedRows(ID_WORDS, Column.Words, totals);
-    this.byOwner = new SortedRows(ownerKey.length, ownerKey.length, totals);
+    this.byId = new PagedSortedTable(ID_WORDS, Column.Words, totals);
+    this.byOwner = new PagedSortedTable(ownerKey.length, ownerKey.length, totals);
   }
 
   get size(): number {
@@ -200,15 +200,15 @@ export class PendingEntries {
     return of === null ? this.select() : rows.words[rows.at] === of.number && this.selectIndexed(rows, 1);
   }
 
-  private timeIndex(): SortedRows {
+  private timeIndex(): PagedSortedTable {
     if (this.byTime !== null) return this.byTime;
     const byTime = this.newTimeIndex();
     for (let has = this.byId.first(); has; has = this.byId.next()) byTime.put(this.timeKey());
     return (this.byTime = byTime);
   }
 
-  private newTimeIndex(): SortedRows {
-    return new SortedRows(timeKey.length, timeKey.length, this.totals);
+  private newTimeIndex(): PagedSortedTable {
+    return new PagedSortedTable(timeKey.length, timeKey.length, this.totals);
   }
 
   private timeKey(): Int32Array {
@@ -220,7 +220,7 @@ export class PendingEntries {
     return timeKey;
   }
 
-  private selectIndexed({ words, at }: SortedRows, idColumn: number): true {
+  private selectIndexed({ words, at }: PagedSortedTable, idColumn: number): true {
     for (let i = 0; i < ID_WORDS; i++) idKey[i] = words[at + idColumn + i];
     this.byId.seek(idKey);
     return this.select();

@@ -5,12 +5,12 @@
 import { isSystemError, systemErrorText } from '../../../../base/platform/system-errors.js';
 import type { Server } from '../../../server/server.js';
 import type { Loading } from '../../loading.js';
-import { hasOnlyCopy } from '../../only-copy.js';
+import { hasOnlyCopy } from '../../last-data-copy-check.js';
 import { presentSegments } from '../journal/files.js';
 import type { AofDirectory } from '../aof-directory.js';
 import { isEmptyManifest, ManifestError, mentionsJournal } from '../manifest.js';
-import type { FailedSync } from './failed-syncs.js';
-import { IncrementCopy } from './increment-copy.js';
+import type { FailedSync } from './failed-fsyncs.js';
+import { IncrementalFileCopy } from './incremental-file-copy.js';
 import { JournalReplay } from './journal-replay.js';
 
 type Done = (error: Error | null) => void;
@@ -96,7 +96,7 @@ export class AofRecovery {
         each.sequence === sequence ? Math.max(maxSyncedBytes, each.syncedBytes) : maxSyncedBytes,
       replay.syncedBytesOf(sequence),
     );
-    new IncrementCopy(server, directory, increment, syncedBytes).run(next);
+    new IncrementalFileCopy(server, directory, increment, syncedBytes).run(next);
   }
 }
 

@@ -10,7 +10,7 @@ import { EMPTY_CHECKSUM, extendChecksum } from '../checksum.js';
 import { presentSegments } from '../journal/files.js';
 import { isCorruptJournal, lastJournaledBytes, type JournaledBytes } from '../journal/records.js';
 import type { Manifest } from '../manifest.js';
-import { FailedSyncs } from './failed-syncs.js';
+import { FailedFsyncs } from './failed-fsyncs.js';
 import { readRange } from '../read-range.js';
 
 type Done = (error: Error | null) => void;
@@ -88,7 +88,7 @@ export class JournalReplay {
           this.report(`Completed ${path} up to byte ${offset + bytes.length} from the AOF journal.`);
         handle.close(() => done(error));
       };
-      const sync = (): void => new FailedSyncs(disk, () => manifestPath).sync(handle, sequence, end);
+      const sync = (): void => new FailedFsyncs(disk, () => manifestPath).sync(handle, sequence, end);
       if (state === 'complete') return sync();
       handle.seek(offset);
       handle.write(bytes, (error) => (error === null ? sync() : end(error)));

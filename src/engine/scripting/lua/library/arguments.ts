@@ -2,7 +2,7 @@
 import { BadArgument } from '../error.js';
 import { NativeFunction, type LuaFunction } from '../function.js';
 import { numberToString } from '../numbers.js';
-import { toNumber } from '../operations.js';
+import { toNumber } from '../operator-slow-paths.js';
 import { LuaTable } from '../table.js';
 import { typeName, type LuaValue } from '../value.js';
 import type { Machine } from '../machine.js';

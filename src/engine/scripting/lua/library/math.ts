@@ -2,7 +2,7 @@
 import { BadArgument } from '../error.js';
 import { InPlaceFunction, NativeFunction } from '../function.js';
 import type { Machine } from '../machine.js';
-import { power } from '../operations.js';
+import { power } from '../operator-slow-paths.js';
 import { LuaTable } from '../table.js';
 import type { LuaValue } from '../value.js';
 import { addFunctions, checkInteger, checkNumber, checkNumberInPlace } from './arguments.js';

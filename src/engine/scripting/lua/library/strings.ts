@@ -11,7 +11,7 @@ import {
 } from '../function.js';
 import type { Machine } from '../machine.js';
 import { numberToString } from '../numbers.js';
-import { checkStringLength } from '../operations.js';
+import { checkStringLength } from '../operator-slow-paths.js';
 import { builderFor, finishFor, substring } from '../strings.js';
 import { LuaTable } from '../table.js';
 import { isTruthy, typeName, type LuaValue } from '../value.js';

@@ -3,7 +3,7 @@ import { BadArgument, LuaRuntimeError } from '../error.js';
 import { call, CallbackFunction, type Callback, type MachineRequest } from '../function.js';
 import type { Machine } from '../machine.js';
 import { numberToString } from '../numbers.js';
-import { comparisonHandler, incomparable } from '../operations.js';
+import { comparisonHandler, incomparable } from '../operator-slow-paths.js';
 import { builderFor, finishFor } from '../strings.js';
 import { LuaTable } from '../table.js';
 import { isTruthy, typeName, type LuaValue } from '../value.js';

@@ -1,6 +1,6 @@
 /** Writes the steps of advice for manually configured instances. It names a server program of Vedette only where Vedette runs. Pure. */
-import { splitAddress } from '../../../../client/reply-text.js';
-import type { Readings } from '../../reading/reading.js';
+import { splitAddress } from '../../../../client/printable-text.js';
+import type { Readings } from '../../reading/instance-responses.js';
 import { isVedette, type Peer, type Server } from '../topology.js';
 import {
   advice,

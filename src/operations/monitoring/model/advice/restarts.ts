@@ -3,7 +3,7 @@
  * safe. Pure.
  */
 import type { AssessmentContext } from '../findings/rule.js';
-import { failsOverOnRefusal, isGuarded, lacksDataset } from '../guards.js';
+import { failsOverOnRefusal, isGuarded, lacksDataset } from '../data-loss-guard-status.js';
 import type { Group, Peer } from '../topology.js';
 import { advice, processStep, type Step } from './step.js';
 

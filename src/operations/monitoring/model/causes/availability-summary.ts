@@ -1,7 +1,7 @@
 /** Says in one sentence what clients get now, and what a further failure would do. Pure. */
 import { counted, enumerated } from '../../../../base/text/format.js';
 import type { AssessmentContext } from '../findings/rule.js';
-import { hasLostData } from '../guards.js';
+import { hasLostData } from '../data-loss-guard-status.js';
 import type { Cause, Health } from '../status.js';
 import { hasAddress, nameIn, type Server } from '../topology.js';
 import { acceptsClients } from '../write-availability.js';

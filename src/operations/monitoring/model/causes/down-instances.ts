@@ -1,13 +1,13 @@
 /** The causes that are instances or members which are down. Those that have failed together, and in the same way, make one cause. Pure. */
 import { enumerated } from '../../../../base/text/format.js';
-import { splitAddress } from '../../../../client/reply-text.js';
+import { splitAddress } from '../../../../client/printable-text.js';
 import { startOf } from '../advice/restarts.js';
 import { advice, type Step } from '../advice/step.js';
-import { responds, type Fact } from '../facts/fact.js';
+import { responds, type Fact } from '../facts/observed-fact.js';
 import { describeAbsence, RESUME } from '../findings/instance-rules.js';
 import { allServers, type Observation, type AssessmentContext } from '../findings/rule.js';
 import type { Peer } from '../topology.js';
-import { concernedBy, type CauseDraft } from './cause-draft.js';
+import { concernedBy, type CauseDraft } from './root-cause-draft.js';
 
 export interface Absence {
   readonly name: string;

@@ -1,8 +1,8 @@
 /** The causes that are replicas which are loading or in a full resynchronization. A restart would start that again. Pure. */
 import type { AssessmentContext } from '../findings/rule.js';
 import { advice } from '../advice/step.js';
-import { isGettingData } from '../replica-facts.js';
-import type { CauseDraft } from './cause-draft.js';
+import { isGettingData } from '../replica-ranking-inputs.js';
+import type { CauseDraft } from './root-cause-draft.js';
 
 /** Each syncing replica replaces the finding about its link, so that the same references lead to it. */
 export function withSyncingReplicas(

@@ -2,7 +2,7 @@
 import { enumerated } from '../../../../base/text/format.js';
 import { majorityOf } from '../../../../failover/vote-count.js';
 import { advice } from '../advice/step.js';
-import { fact } from '../facts/fact.js';
+import { fact } from '../facts/observed-fact.js';
 import { busLink } from '../facts/links.js';
 import {
   allServers,

@@ -1,9 +1,9 @@
 /** Diagnoses of the settings with which a replica reaches its master. */
 import { enumerated } from '../../../../base/text/format.js';
-import { addressIn, listedReplicas, numberIn } from '../../../../client/reply-text.js';
+import { addressIn, listedReplicas, numberIn } from '../../../../client/printable-text.js';
 import { PASSWORD } from '../advice/advice-writer.js';
 import { advice, withSentence } from '../advice/step.js';
-import { fact } from '../facts/fact.js';
+import { fact } from '../facts/observed-fact.js';
 import { replicaLogin } from '../facts/logins.js';
 import {
   effectsAt,
@@ -14,7 +14,7 @@ import {
   type AssessmentContext,
 } from '../findings/rule.js';
 import { lacksReplicas } from '../write-availability.js';
-import { equalPassword } from '../risks.js';
+import { equalPassword } from '../failover-risks.js';
 import { numberSetting, settingOf, type Group, type Server } from '../topology.js';
 
 export const REPLICATION_DIAGNOSES: readonly Rule[] = [

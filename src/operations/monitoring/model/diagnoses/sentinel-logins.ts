@@ -1,10 +1,10 @@
 /** Diagnoses of the passwords and permissions that sentinels need. */
 import { enumerated } from '../../../../base/text/format.js';
 import { HELLO_CHANNEL } from '../../../../engine/server/hello-channel.js';
-import type { Rejection } from '../../reading/reading.js';
+import type { Rejection } from '../../reading/instance-responses.js';
 import { PASSWORD, type AdviceWriter } from '../advice/advice-writer.js';
 import { advice, withSentence, type Step } from '../advice/step.js';
-import { fact } from '../facts/fact.js';
+import { fact } from '../facts/observed-fact.js';
 import { peerLogin, sentinelLogin } from '../facts/logins.js';
 import {
   addressesOf,
@@ -17,7 +17,7 @@ import {
 } from '../findings/rule.js';
 import { unverifiedSentinels } from '../sentinel-views.js';
 import type { Peer, Server } from '../topology.js';
-import { effectsOfSentinels, sentinelGroups, watchersOf } from './watchers.js';
+import { effectsOfSentinels, sentinelGroups, watchersOf } from './sentinels-of-master.js';
 
 export const SENTINEL_LOGIN_DIAGNOSES: readonly Rule[] = [
   refusedSentinels,

@@ -1,17 +1,17 @@
 /** A master that is down while a replica runs and does not take over: the reason, and the command that promotes it. Pure. */
 import { counted } from '../../../../base/text/format.js';
-import { numberIn } from '../../../../client/reply-text.js';
+import { numberIn } from '../../../../client/printable-text.js';
 import type { AdviceWriter } from '../advice/advice-writer.js';
 import { advice, type Step } from '../advice/step.js';
-import { fileProblem } from '../election.js';
-import { responds } from '../facts/fact.js';
+import { fileProblem } from '../election-outcome.js';
+import { responds } from '../facts/observed-fact.js';
 import type { Observation, AssessmentContext } from '../findings/rule.js';
-import { isGuarded } from '../guards.js';
-import { promotionCheck } from '../sentinel-election.js';
+import { isGuarded } from '../data-loss-guard-status.js';
+import { promotionCheck } from '../sentinel-election-prediction.js';
 import { isVedette, type Candidate, type Peer } from '../topology.js';
 import { keyCount } from '../write-availability.js';
-import { promotionBlock } from './guard-blocks.js';
-import { watchersOf, type JudgedGroup } from './watchers.js';
+import { promotionBlock } from './data-loss-guard-blocks.js';
+import { watchersOf, type JudgedGroup } from './sentinels-of-master.js';
 
 export function* stuckFailovers({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const group of groups) {

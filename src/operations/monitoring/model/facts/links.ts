@@ -1,9 +1,9 @@
 /** Facts about the connections between instances. Pure. */
 import { isSuspected } from '../../../../client/cluster-nodes.js';
-import { listedReplicas, numberIn, type Fields } from '../../../../client/reply-text.js';
+import { listedReplicas, numberIn, type Fields } from '../../../../client/printable-text.js';
 import { fieldsFor, isPingRefused, isReached, OVERDUE_PING_MS, viewOf } from '../sentinel-views.js';
 import type { Peer, Server } from '../topology.js';
-import { fact, type Fact } from './fact.js';
+import { fact, type Fact } from './observed-fact.js';
 
 /**
  * A replica counts as dead after this silence. A master keeps listing the replica on a machine without power, whose address may fail

@@ -1,9 +1,9 @@
 /** Facts about the logins between instances. Pure. */
-import { addressIn } from '../../../../client/reply-text.js';
+import { addressIn } from '../../../../client/printable-text.js';
 import { fieldsFor, isPingRefused, isReached, unverifiedSentinels, viewOf } from '../sentinel-views.js';
 import { settingOf, type Group, type Peer, type Server } from '../topology.js';
 import { hasRefusedNobody, refusesPing } from '../write-availability.js';
-import { fact, type Fact } from './fact.js';
+import { fact, type Fact } from './observed-fact.js';
 
 /** A durable master refuses PING until it has enough replicas. Over slow links a sentinel learns late that this has ended. */
 const MAX_ELECTION_MS = 30_000;

@@ -1,6 +1,6 @@
 /** Findings about TLS files that work now, and will fail later. */
 import { formatDuration } from '../../../../base/text/format.js';
-import { certificateExpiries } from '../certificates.js';
+import { certificateExpiries } from '../certificate-expiry.js';
 import { allServers, type Observation, type Rule, type AssessmentContext } from './rule.js';
 import { advice } from '../advice/step.js';
 

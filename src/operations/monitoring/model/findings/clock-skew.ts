@@ -1,5 +1,5 @@
 /** Reports servers whose clocks differ. */
-import { numberIn } from '../../../../client/reply-text.js';
+import { numberIn } from '../../../../client/printable-text.js';
 import { allServers, type Rule } from './rule.js';
 
 /** The tolerated clock skew, because expiry times are usually given in seconds. */

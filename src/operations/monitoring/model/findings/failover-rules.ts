@@ -1,18 +1,18 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
-import { isNumericAddress } from '../../../../base/platform/numeric-address.js';
-import { numberIn, splitAddress } from '../../../../client/reply-text.js';
+import { isNumericAddress } from '../../../../base/platform/ip-address.js';
+import { numberIn, splitAddress } from '../../../../client/printable-text.js';
 import { capitalized, listed } from '../../../../base/text/format.js';
-import { isResponding } from '../../reading/reading.js';
+import { isResponding } from '../../reading/instance-responses.js';
 import { startOf } from '../advice/restarts.js';
 import { PASSWORD, type AdviceWriter } from '../advice/advice-writer.js';
 import { advice, withSentence, type Step } from '../advice/step.js';
 import { sentinelLogin } from '../facts/logins.js';
-import { canLogIn, fileProblem, linkCheck } from '../election.js';
-import { isGettingData } from '../replica-facts.js';
+import { canLogIn, fileProblem, linkCheck } from '../election-outcome.js';
+import { isGettingData } from '../replica-ranking-inputs.js';
 import type { Candidate, Group, Peer, Server } from '../topology.js';
 import { demandsTooManyReplicas, hasFailedDisk, lacksReplicas } from '../write-availability.js';
-import { isOverloaded, relieve } from './client-rules.js';
-import { promotionFixes } from './evidence-rules.js';
+import { isOverloaded, relieve } from './client-overload-rules.js';
+import { promotionFixes } from './failover-dry-run-rules.js';
 import { describeAbsence, describeDenial, RESUME } from './instance-rules.js';
 import {
   allServers,

@@ -1,18 +1,18 @@
 /** Lists the rules, merges findings that differ only in their instances, and sorts them. Pure. */
-import { failedMigration } from '../migration.js';
-import { incompleteRestore } from '../restore.js';
+import { failedMigration } from '../migration-status.js';
+import { incompleteRestore } from '../restore-status.js';
 import { FINDING_CODES, SEVERITIES, type Finding } from '../status.js';
 import { CERTIFICATE_RULES } from './certificate-rules.js';
-import { CLIENT_RULES } from './client-rules.js';
+import { CLIENT_RULES } from './client-overload-rules.js';
 import { differentClocks } from './clock-skew.js';
-import { differentData } from './different-data.js';
-import { EVIDENCE_RULES } from './evidence-rules.js';
+import { differentData } from './data-inconsistency.js';
+import { EVIDENCE_RULES } from './failover-dry-run-rules.js';
 import { FAILOVER_RULES, OUTAGE_RULES } from './failover-rules.js';
 import { INSTANCE_RULES } from './instance-rules.js';
-import { oldReleases } from './old-releases.js';
+import { oldReleases } from './incompatible-releases.js';
 import type { Observation, Rule } from './rule.js';
 import { SETTING_RULES } from './setting-rules.js';
-import { smallDisks } from './small-disks.js';
+import { smallDisks } from './low-disk-space.js';
 import { withoutSentinels } from './standalone-rules.js';
 import { VOTER_RULES } from './voter-rules.js';
 

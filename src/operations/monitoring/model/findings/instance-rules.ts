@@ -1,16 +1,16 @@
 /** Findings about single instances that are down, unreachable, or disagree with the others. */
-import { addressIn, splitAddress } from '../../../../client/reply-text.js';
-import type { InstanceResponse, Problem } from '../../reading/reading.js';
+import { addressIn, splitAddress } from '../../../../client/printable-text.js';
+import type { InstanceResponse, Problem } from '../../reading/instance-responses.js';
 import { startOf } from '../advice/restarts.js';
 import { PASSWORD, type AdviceWriter } from '../advice/advice-writer.js';
 import { advice, line, type Step } from '../advice/step.js';
-import { responds } from '../facts/fact.js';
+import { responds } from '../facts/observed-fact.js';
 import { replicationLink } from '../facts/links.js';
-import { hasLostData } from '../guards.js';
+import { hasLostData } from '../data-loss-guard-status.js';
 import { isPingRefused, SUSPECTS_MASTER, viewOf } from '../sentinel-views.js';
 import type { Peer, Server } from '../topology.js';
 import { keyCount } from '../write-availability.js';
-import { isOverloaded } from './client-rules.js';
+import { isOverloaded } from './client-overload-rules.js';
 import {
   allServers,
   causedByInstance,

@@ -1,12 +1,12 @@
 /** A rule examines a topology and yields its findings. */
-import type { Readings } from '../../reading/reading.js';
+import type { Readings } from '../../reading/instance-responses.js';
 import type { Finding, FindingCode } from '../status.js';
 import type { Group, Peer, Server, Topology } from '../topology.js';
-import type { Judgement } from '../verdict.js';
+import type { Judgement } from '../failover-verdict.js';
 import { acceptsClients } from '../write-availability.js';
 import type { AdviceWriter } from '../advice/advice-writer.js';
 import type { Step } from '../advice/step.js';
-import type { Fact } from '../facts/fact.js';
+import type { Fact } from '../facts/observed-fact.js';
 
 export interface AssessmentContext {
   readonly readings: Readings;

@@ -3,7 +3,7 @@ import { maxOf } from '../../../../base/platform/arrays.js';
 import { MIB } from '../../../../base/platform/units.js';
 import { formatBytes, formatDuration } from '../../../../base/text/format.js';
 import { advice, withSentence, type Step } from '../advice/step.js';
-import { failsOverOnRefusal, isGuarded } from '../guards.js';
+import { failsOverOnRefusal, isGuarded } from '../data-loss-guard-status.js';
 import { viewOf } from '../sentinel-views.js';
 import { mostCommon, isVedette, numberSetting, settingOf, type Peer } from '../topology.js';
 import {

@@ -1,8 +1,8 @@
 /** Findings about servers that were named without sentinels. Nothing that this program can check would replace them. */
 import { enumerated } from '../../../../base/text/format.js';
-import { addressIn } from '../../../../client/reply-text.js';
+import { addressIn } from '../../../../client/printable-text.js';
 import { advice } from '../advice/step.js';
-import { productOf } from '../instance-rows.js';
+import { productOf } from '../status-table-rows.js';
 import { electsByItself, type Server } from '../topology.js';
 import type { Observation, Rule } from './rule.js';
 

@@ -1,13 +1,13 @@
 /** Findings about the voters: the sentinels of a master, or the masters of a cluster. */
 import { maxOf } from '../../../../base/platform/arrays.js';
 import { counted, enumerated } from '../../../../base/text/format.js';
-import { numberIn, splitAddress } from '../../../../client/reply-text.js';
+import { numberIn, splitAddress } from '../../../../client/printable-text.js';
 import { majorityOf } from '../../../../failover/vote-count.js';
 import { startOf } from '../advice/restarts.js';
 import { advice, withSentence, type Step } from '../advice/step.js';
-import { mayMissOthers } from '../diagnoses/sentinel-files.js';
-import { whyNodeIsAbsent } from '../cluster-election.js';
-import { whyNoVote } from '../sentinel-election.js';
+import { mayMissOthers } from '../diagnoses/sentinel-config-files.js';
+import { whyNodeIsAbsent } from '../cluster-election-prediction.js';
+import { whyNoVote } from '../sentinel-election-prediction.js';
 import { viewOf } from '../sentinel-views.js';
 import { machineOf, type Group, type Peer } from '../topology.js';
 import {

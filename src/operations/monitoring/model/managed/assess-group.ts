@@ -15,14 +15,14 @@
  * summary, the table of members and the state of the backup.
  */
 import type { Check } from '../../../../failover/failover-checks.js';
-import { assessmentContextOf, statusOf } from '../assessment.js';
-import { causesOf, rootsIn } from '../causes/causes.js';
-import { consistencyOf } from '../consistency.js';
+import { assessmentContextOf, statusOf } from '../shared-assessment-steps.js';
+import { causesOf, rootsIn } from '../causes/root-causes.js';
+import { consistencyOf } from '../consistency-check-results.js';
 import { COMMON_RULES } from '../findings/findings.js';
-import { describeStall } from '../../../../member/model/stall.js';
+import { describeStall } from '../../../../member/model/stalled-command-report.js';
 import type { Status } from '../status.js';
-import { printable } from '../../../../client/reply-text.js';
-import type { Reading, Readings } from '../../reading/reading.js';
+import { printable } from '../../../../client/printable-text.js';
+import type { Reading, Readings } from '../../reading/instance-responses.js';
 import { absentMembers } from './causes/down-members.js';
 import { withMemberConditions } from './causes/member-conditions.js';
 import { GroupAdviceWriter } from './group-advice-writer.js';

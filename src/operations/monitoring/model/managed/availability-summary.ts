@@ -4,7 +4,7 @@ import { causedByFaulty } from '../findings/rule.js';
 import type { Cause, Health } from '../status.js';
 import { processNames, type GroupContext } from './members.js';
 import { isGroupWithheld } from './rules/data-rules.js';
-import { criticalZones, survivesAnyZone } from './zones.js';
+import { criticalZones, survivesAnyZone } from './zone-failure-prediction.js';
 
 export function groupAvailabilitySummary(
   context: GroupContext,

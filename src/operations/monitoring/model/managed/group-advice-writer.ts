@@ -1,13 +1,13 @@
 /** Writes the steps of advice for a group. Its members configure their servers, and would undo or hinder a manual change. Pure. */
 import { RESERVED_DIRECTIVES } from '../../../../base/config/scopes.js';
 import { maxOf } from '../../../../base/platform/arrays.js';
-import { memoryOf } from '../../../../member/decisions/capacity.js';
+import { memoryOf } from '../../../../member/decisions/memory-capacity.js';
 import { megabytes, AdviceWriter, type Addressee, type Placeholder } from '../advice/advice-writer.js';
 import { advice, line, processStep, type Step } from '../advice/step.js';
 import type { Peer, Topology } from '../topology.js';
 import { raisedLimitBytes } from '../write-availability.js';
-import { numberIn } from '../../../../client/reply-text.js';
-import type { Readings } from '../../reading/reading.js';
+import { numberIn } from '../../../../client/printable-text.js';
+import type { Readings } from '../../reading/instance-responses.js';
 import type { Members } from './members.js';
 import type { ReportedGroup } from './reported-group.js';
 

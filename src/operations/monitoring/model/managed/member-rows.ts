@@ -1,8 +1,8 @@
 /** The table of the members. Pure. */
-import { shardName } from '../../../../member/model/layout.js';
+import { shardName } from '../../../../member/model/shard-layout.js';
 import type { InstanceStatus, ManagedMemberStatus } from '../status.js';
 import { compareAddresses } from '../topology.js';
-import { numberIn } from '../../../../client/reply-text.js';
+import { numberIn } from '../../../../client/printable-text.js';
 import type { GroupContext, Member } from './members.js';
 
 /** @param instances the rows of the servers and of the ports for Sentinel clients */

@@ -1,10 +1,10 @@
 /** Joins each reported server of a group with the results of its probes. Pure. */
 import { formatAddress } from '../../../../client/address.js';
-import { hostsIn } from '../../../../member/model/layout.js';
+import { hostsIn } from '../../../../member/model/shard-layout.js';
 import { addressOf, serverAddress } from '../../../../member/model/member-list.js';
 import type { AssessmentContext } from '../findings/rule.js';
 import { hasAddress, type Peer, type Topology } from '../topology.js';
-import { splitAddress } from '../../../../client/reply-text.js';
+import { splitAddress } from '../../../../client/printable-text.js';
 import type { GroupServer, ReportedGroup } from './reported-group.js';
 
 /**

@@ -7,7 +7,7 @@ import {
   shardName,
   type NamedShard,
   type ShardedLayout,
-} from '../../../../member/model/layout.js';
+} from '../../../../member/model/shard-layout.js';
 import {
   addressOf,
   CLIENT_PORT,
@@ -22,11 +22,16 @@ import {
   type MemberList,
   type MemberName,
 } from '../../../../member/model/member-list.js';
-import type { MemberCondition } from '../../../../member/model/conditions.js';
-import { newestLayoutIn, serverIn, type Report, type ServerReport } from '../../../../member/model/report.js';
+import type { MemberCondition } from '../../../../member/model/status-conditions.js';
+import {
+  newestLayoutIn,
+  serverIn,
+  type Report,
+  type ServerReport,
+} from '../../../../member/model/status-report.js';
 import { command, type CommandStep } from '../advice/step.js';
-import type { InstanceKind } from '../../reading/reading.js';
-import { adminCommandStep, sanitized, type AdminCommandArgs } from './admin-command-steps.js';
+import type { InstanceKind } from '../../reading/instance-responses.js';
+import { adminCommandStep, sanitized, type AdminCommandArgs } from './admin-command-advice.js';
 import { isActive, prevailingList } from '../../../../member/model/known-members.js';
 
 /** A member, or with `--shards` one of its servers. */

@@ -1,10 +1,10 @@
 /** The servers and voters of a group: who they are comes from the group view, and their state from the probes. Pure. */
 import { formatAddress } from '../../../../client/address.js';
-import { shardName } from '../../../../member/model/layout.js';
+import { shardName } from '../../../../member/model/shard-layout.js';
 import { addressOf } from '../../../../member/model/member-list.js';
 import { majorityOf } from '../../../../failover/vote-count.js';
 import { clusterTopology } from '../cluster-topology.js';
-import { candidateOf } from '../replica-facts.js';
+import { candidateOf } from '../replica-ranking-inputs.js';
 import { FAILOVER_MS, roleDisagreement, sentinelTopology, serverOf } from '../sentinel-topology.js';
 import {
   mostCommon,
@@ -16,8 +16,8 @@ import {
   type Server,
   type Topology,
 } from '../topology.js';
-import { addressIn, listedReplicas, numberIn, splitAddress } from '../../../../client/reply-text.js';
-import { isResponding, type InstanceResponse, type Readings } from '../../reading/reading.js';
+import { addressIn, listedReplicas, numberIn, splitAddress } from '../../../../client/printable-text.js';
+import { isResponding, type InstanceResponse, type Readings } from '../../reading/instance-responses.js';
 import { MASTER_NAME } from '../../../../member/components/configuration.js';
 import { runStateOf, nameOfServer } from './members.js';
 import type { GroupServer, ReportedGroup } from './reported-group.js';

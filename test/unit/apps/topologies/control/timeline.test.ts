@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Timeline } from '../../../../../src/apps/topologies/control/timeline.js';
 import { LAST_EPOCH, toEpoch } from '../../../../../src/failover/epoch.js';
 import type { FailoverEvent } from '../../../../../src/failover/events.js';
-import { toNodeId } from '../../../../../src/failover/identity.js';
+import { toNodeId } from '../../../../../src/failover/node-ids.js';
 
 const EVENT: FailoverEvent = {
   kind: 'elected',

@@ -5,7 +5,7 @@ import {
   countMasters,
   divideSlots,
   interleaveByHost,
-} from '../../../../../src/apps/vedette-cli/cluster/plan/allocation.js';
+} from '../../../../../src/apps/vedette-cli/cluster/plan/slot-and-replica-allocation.js';
 import { SLOT_COUNT } from '../../../../../src/base/resp/key-slot.js';
 
 interface Node {

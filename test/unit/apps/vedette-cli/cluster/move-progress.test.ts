@@ -1,6 +1,6 @@
 /** The progress output, while several slots move at the same time. */
 import { describe, expect, test } from 'vitest';
-import { BatchSize } from '../../../../../src/apps/vedette-cli/cluster/batch-size.js';
+import { MigrateBatchSize } from '../../../../../src/apps/vedette-cli/cluster/migrate-batch-size.js';
 import type { SlotMove } from '../../../../../src/apps/vedette-cli/cluster/key-transfer.js';
 import { MoveBar, MoveLines } from '../../../../../src/apps/vedette-cli/cluster/move-progress.js';
 import { Report } from '../../../../../src/apps/vedette-cli/cluster/report.js';
@@ -61,7 +61,7 @@ test('the progress bar counts slots and keys and ends with a line break', () => 
 
 describe('the number of keys in a MIGRATE', () => {
   test('the batch size grows with a fast source, and shrinks with a slow one down to that of redis-cli', () => {
-    const size = new BatchSize(null);
+    const size = new MigrateBatchSize(null);
     expect(size.keys).toBe(10);
     size.adapt(10, 0, 0.5);
     size.adapt(20, 1, 1.5);
@@ -73,20 +73,20 @@ describe('the number of keys in a MIGRATE', () => {
   });
 
   test('the time that a batch waited for the previous one does not count', () => {
-    const size = new BatchSize(null);
+    const size = new MigrateBatchSize(null);
     size.adapt(10, 0, 10);
     size.adapt(10, 1, 11);
     expect(size.keys).toBe(20);
   });
 
   test('a batch that was not full does not change the batch size', () => {
-    const size = new BatchSize(null);
+    const size = new MigrateBatchSize(null);
     size.adapt(3, 0, 0.1);
     expect(size.keys).toBe(10);
   });
 
   test('a requested batch size is used unchanged', () => {
-    const size = new BatchSize(7);
+    const size = new MigrateBatchSize(7);
     size.adapt(7, 0, 0.1);
     size.adapt(7, 1, 100);
     expect(size.keys).toBe(7);

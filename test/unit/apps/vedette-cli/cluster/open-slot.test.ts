@@ -5,7 +5,7 @@ import {
   classifyClaims,
   withMostKeys,
   type SlotClaim,
-} from '../../../../../src/apps/vedette-cli/cluster/plan/open-slot.js';
+} from '../../../../../src/apps/vedette-cli/cluster/plan/open-slot-repair-plan.js';
 
 interface Case {
   readonly owner: string;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { analyse, unavailableMs } from '../../../../../src/apps/vedette/compare/verdict/analysis.js';
+import { analyse, unavailableMs } from '../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
 import type { Operation } from '../../../../../src/apps/vedette/compare/trial/operations.js';
 import type { PhaseMark } from '../../../../../src/apps/vedette/compare/results.js';
 import {

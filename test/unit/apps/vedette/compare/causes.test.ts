@@ -8,13 +8,13 @@ import {
   type Operation,
   type Outcome,
 } from '../../../../../src/apps/vedette/compare/trial/operations.js';
-import { analyse } from '../../../../../src/apps/vedette/compare/verdict/analysis.js';
-import { findingsOf } from '../../../../../src/apps/vedette/compare/verdict/causes.js';
+import { analyse } from '../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
+import { findingsOf } from '../../../../../src/apps/vedette/compare/verdict/failure-causes.js';
 import {
   formatSettings,
   MEASURED_LIBRARIES,
 } from '../../../../../src/apps/vedette/compare/verdict/client-settings.js';
-import { remediesOf } from '../../../../../src/apps/vedette/compare/verdict/remedies.js';
+import { remediesOf } from '../../../../../src/apps/vedette/compare/verdict/suggested-fixes.js';
 import {
   columnOf,
   END_MS,

@@ -1,7 +1,7 @@
 /** The clients of `vedette compare` when a master is cut off together with half of them, in simulated time. */
 import { expect, test } from 'vitest';
 import { keySlot } from '../../../../../src/base/resp/key-slot.js';
-import { unavailableMs } from '../../../../../src/apps/vedette/compare/verdict/analysis.js';
+import { unavailableMs } from '../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
 import { ClusterClient } from '../../../../../src/apps/vedette/compare/workload/cluster-client.js';
 import { keyOf, Workload } from '../../../../../src/apps/vedette/compare/workload/workload.js';
 import { ClusterWorld, PORT } from '../../../../support/cluster-world.js';

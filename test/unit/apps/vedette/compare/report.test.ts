@@ -1,7 +1,7 @@
 /** The scorecard and its renderings, mostly through `vedette compare --from` on a virtual disk. */
 import { describe, expect, test } from 'vitest';
 import { VirtualWorld } from '../../../../../src/base/platform/virtual/index.js';
-import { commandLineOf } from '../../../../../src/apps/vedette/compare/command-line.js';
+import { commandLineOf } from '../../../../../src/apps/vedette/compare/command-line-format.js';
 import { chartsOf, ratesOf, stepMsOf } from '../../../../../src/apps/vedette/compare/report/charts.js';
 import { reportOf } from '../../../../../src/apps/vedette/compare/report/report.js';
 import { parseResults, resultsFileOf } from '../../../../../src/apps/vedette/compare/results-file.js';
@@ -10,7 +10,7 @@ import {
   type ColumnResults,
   type CompareResults,
 } from '../../../../../src/apps/vedette/compare/results.js';
-import { analyse } from '../../../../../src/apps/vedette/compare/verdict/analysis.js';
+import { analyse } from '../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
 import { scorecardOf } from '../../../../../src/apps/vedette/compare/verdict/scorecard.js';
 import { runVedette } from '../../../../../src/apps/vedette/program.js';
 import {

@@ -1,8 +1,8 @@
 /** The faults and columns that the options of `vedette compare` give. */
 import { expect, test } from 'vitest';
-import { budgetOf, totalOf } from '../../../../../src/apps/vedette/compare/budget.js';
+import { budgetOf, totalOf } from '../../../../../src/apps/vedette/compare/expected-outage.js';
 import { settingsOf, type CompareFlags } from '../../../../../src/apps/vedette/compare/command.js';
-import { identityOf, nameOfColumn } from '../../../../../src/apps/vedette/compare/column-statistics.js';
+import { identityOf, nameOfColumn } from '../../../../../src/apps/vedette/compare/topology-statistics.js';
 import {
   columnsOf,
   STANDARD_FAULTS,

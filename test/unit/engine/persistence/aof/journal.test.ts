@@ -1,6 +1,6 @@
 /** The journal that `appendfsync always` syncs instead of the AOF. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { DEFAULT_KNOBS } from '../../../../../src/base/platform/knobs.js';
+import { DEFAULT_KNOBS } from '../../../../../src/base/platform/tuning-constants.js';
 import { SeededRandom, VirtualWorld } from '../../../../../src/base/platform/virtual/index.js';
 import { LOG_DIRECTORY, LoggedServer } from '../../../../support/logged-server.js';
 

@@ -1,4 +1,4 @@
-/** Formats after those of Redis 8.8 and Valkey 9.1. The bytes are made by hand, as hash/template-loaders.ts describes them. */
+/** Formats after those of Redis 8.8 and Valkey 9.1. The bytes are made by hand, as hash/rdb-template-loaders.ts describes them. */
 import { describe, expect, it } from 'vitest';
 import { rewritten } from '../../../../../src/operations/backup/snapshot-rewriting.js';
 import { Persistence } from '../../../../../src/engine/persistence/persistence.js';

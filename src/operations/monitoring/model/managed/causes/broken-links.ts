@@ -2,12 +2,12 @@
 import type { MemberName } from '../../../../../member/model/member-list.js';
 import { enumerated } from '../../../../../base/text/format.js';
 import { advice } from '../../advice/step.js';
-import type { CauseDraft } from '../../causes/cause-draft.js';
-import { whyNoResponse } from '../../election.js';
-import { fact } from '../../facts/fact.js';
-import { sanitized } from '../admin-command-steps.js';
+import type { CauseDraft } from '../../causes/root-cause-draft.js';
+import { whyNoResponse } from '../../election-outcome.js';
+import { fact } from '../../facts/observed-fact.js';
+import { sanitized } from '../admin-command-advice.js';
 import type { GroupContext } from '../members.js';
-import { remark } from '../conditions.js';
+import { remark } from '../reported-conditions.js';
 import { refusalOf } from './down-members.js';
 
 export function brokenLinksIn({ group, members, readings }: GroupContext): CauseDraft | null {

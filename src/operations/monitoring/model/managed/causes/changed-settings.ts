@@ -1,9 +1,9 @@
 /** A setting that was changed, or has to change, for a whole group is one cause, and no member's file or restart fixes it. Pure. */
 import { advice, type Step } from '../../advice/step.js';
-import { absorbing, type CauseDraft } from '../../causes/cause-draft.js';
+import { absorbing, type CauseDraft } from '../../causes/root-cause-draft.js';
 import { allServers } from '../../findings/rule.js';
 import { settingOf } from '../../topology.js';
-import { sanitized } from '../admin-command-steps.js';
+import { sanitized } from '../admin-command-advice.js';
 import { isActive } from '../../../../../member/model/known-members.js';
 import type { GroupContext } from '../members.js';
 

@@ -1,12 +1,12 @@
 /** The members and servers of a group that are down. Pure. */
 import type { MemberName } from '../../../../../member/model/member-list.js';
-import type { MemberCondition } from '../../../../../member/model/conditions.js';
+import type { MemberCondition } from '../../../../../member/model/status-conditions.js';
 import { enumerated } from '../../../../../base/text/format.js';
 import { advice, processStep, type Step } from '../../advice/step.js';
 import { REPAIR_NAME_SERVER, type Absence } from '../../causes/down-instances.js';
-import { responds } from '../../facts/fact.js';
+import { responds } from '../../facts/observed-fact.js';
 import { describeAbsence } from '../../findings/instance-rules.js';
-import { sanitized } from '../admin-command-steps.js';
+import { sanitized } from '../admin-command-advice.js';
 import type { GroupContext, Member } from '../members.js';
 import type { ReportedGroup } from '../reported-group.js';
 

@@ -1,15 +1,19 @@
 /** Adds what the members know themselves to the causes that are seen from outside. Pure. */
-import type { ConditionKind } from '../../../../../member/model/conditions.js';
+import type { ConditionKind } from '../../../../../member/model/status-conditions.js';
 import { counted, enumerated, joinedSentences } from '../../../../../base/text/format.js';
 import { advice } from '../../advice/step.js';
-import { absorbing, concernedBy, type CauseDraft } from '../../causes/cause-draft.js';
+import { absorbing, concernedBy, type CauseDraft } from '../../causes/root-cause-draft.js';
 import { serversOf } from '../../findings/rule.js';
-import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../../../../../member/model/only-copy.js';
+import {
+  isOnlyCopy,
+  ONLY_COPY_RISK,
+  onlyCopyTitle,
+} from '../../../../../member/model/unreplicated-master.js';
 import { flagsOf } from '../../sentinel-views.js';
 import type { FindingCode } from '../../status.js';
-import { addressIn } from '../../../../../client/reply-text.js';
+import { addressIn } from '../../../../../client/printable-text.js';
 import type { GroupContext } from '../members.js';
-import { conditionsIn, remark } from '../conditions.js';
+import { conditionsIn, remark } from '../reported-conditions.js';
 import { LIST_SETTING } from '../rules/member-list-rules.js';
 import { faultyMembersIn } from '../rules/process-rules.js';
 import { brokenLinksIn, brokenVotesIn } from './broken-links.js';

@@ -1,21 +1,21 @@
 /** Joins the reason why the servers of a group wait to the causes that are seen from outside, and adds the operator's step. Pure. */
-import { shardName } from '../../../../../member/model/layout.js';
+import { shardName } from '../../../../../member/model/shard-layout.js';
 import type { MemberName } from '../../../../../member/model/member-list.js';
 import {
   reasonIn,
   conditionText,
   type DataLoss,
   type MemberCondition,
-} from '../../../../../member/model/conditions.js';
+} from '../../../../../member/model/status-conditions.js';
 import { enumerated, joinedSentences } from '../../../../../base/text/format.js';
 import { advice, processStep, type Step } from '../../advice/step.js';
-import { absorbing, type CauseDraft } from '../../causes/cause-draft.js';
+import { absorbing, type CauseDraft } from '../../causes/root-cause-draft.js';
 import { serversOf } from '../../findings/rule.js';
-import { OUTDATED_ADVICE, outdatedTitle } from '../../../../../member/model/only-copy.js';
+import { OUTDATED_ADVICE, outdatedTitle } from '../../../../../member/model/unreplicated-master.js';
 import type { FindingCode } from '../../status.js';
-import { sanitized } from '../admin-command-steps.js';
+import { sanitized } from '../admin-command-advice.js';
 import type { GroupContext } from '../members.js';
-import { remark } from '../conditions.js';
+import { remark } from '../reported-conditions.js';
 import type { GroupServer } from '../reported-group.js';
 import { refusalOf, REPLACE } from './down-members.js';
 

@@ -1,6 +1,6 @@
 /** Findings about members whose configuration or password files differ. */
 import { textFromBytes } from '../../../../../base/resp/ascii.js';
-import type { AccessReport, Report } from '../../../../../member/model/report.js';
+import type { AccessReport, Report } from '../../../../../member/model/status-report.js';
 import { listed } from '../../../../../base/text/format.js';
 import { serversOf } from '../../findings/rule.js';
 import { settingOf } from '../../topology.js';

@@ -5,16 +5,16 @@ import {
   sidecarConditions,
   startEmptyCommand,
   WITHHELD,
-} from '../../../../../member/decisions/empty-start.js';
+} from '../../../../../member/decisions/empty-start-guard.js';
 import { GroupView } from '../../../../../member/decisions/group-view.js';
-import { isWithheld } from '../../../../../member/model/dataset.js';
+import { isWithheld } from '../../../../../member/model/dataset-identity.js';
 import type { MemberName } from '../../../../../member/model/member-list.js';
 import { advice } from '../../advice/step.js';
-import { backupStatus, OLD_BACKUP_MS, STOPPED_BACKUP_MS } from '../../backup.js';
-import { consistencyOf } from '../../consistency.js';
-import { differenceIn } from '../../findings/different-data.js';
+import { backupStatus, OLD_BACKUP_MS, STOPPED_BACKUP_MS } from '../../backup-status.js';
+import { consistencyOf } from '../../consistency-check-results.js';
+import { differenceIn } from '../../findings/data-inconsistency.js';
 import type { BackupStatus } from '../../status.js';
-import { sanitized } from '../admin-command-steps.js';
+import { sanitized } from '../admin-command-advice.js';
 import type { GroupContext } from '../members.js';
 import type { GroupRule } from './rule.js';
 

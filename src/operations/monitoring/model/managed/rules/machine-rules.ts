@@ -1,8 +1,8 @@
 /** Findings about the machines and zones of the members. */
 import { SHARD_SIZE } from '../../../../../member/model/member-list.js';
 import { enumerated, listed } from '../../../../../base/text/format.js';
-import { conditionsIn } from '../conditions.js';
-import { criticalZones, zonesOf } from '../zones.js';
+import { conditionsIn } from '../reported-conditions.js';
+import { criticalZones, zonesOf } from '../zone-failure-prediction.js';
 import type { GroupRule } from './rule.js';
 
 /** Containers may share a machine, which their addresses do not show. */

@@ -1,11 +1,11 @@
 /** The finding about members whose member lists differ. */
-import { hostsIn } from '../../../../../member/model/layout.js';
+import { hostsIn } from '../../../../../member/model/shard-layout.js';
 import { describeList, type MemberList, type MemberName } from '../../../../../member/model/member-list.js';
-import { hasData, type Report } from '../../../../../member/model/report.js';
+import { hasData, type Report } from '../../../../../member/model/status-report.js';
 import { enumerated } from '../../../../../base/text/format.js';
 import { majorityOf } from '../../../../../failover/vote-count.js';
 import { advice, processStep } from '../../advice/step.js';
-import { sanitized } from '../admin-command-steps.js';
+import { sanitized } from '../admin-command-advice.js';
 import type { ReportedGroup } from '../reported-group.js';
 import type { GroupRule } from './rule.js';
 

@@ -1,15 +1,15 @@
 /** Findings about the members' processes: their faults, hangs, ports and loads. */
 import { addressOf } from '../../../../../member/model/member-list.js';
-import type { Blocker } from '../../../../../member/model/report.js';
+import type { Blocker } from '../../../../../member/model/status-report.js';
 import { enumerated, formatDuration, joinedSentences, sentencesOf } from '../../../../../base/text/format.js';
 import { advice, processStep } from '../../advice/step.js';
 import { describeAbsence } from '../../findings/instance-rules.js';
 import type { Observation } from '../../findings/rule.js';
-import { describeOverload } from '../../../../../member/model/overload.js';
-import { describeStall } from '../../../../../member/model/stall.js';
+import { describeOverload } from '../../../../../member/model/overload-report.js';
+import { describeStall } from '../../../../../member/model/stalled-command-report.js';
 import type { FindingCode } from '../../status.js';
-import { splitAddress, printable } from '../../../../../client/reply-text.js';
-import { sanitized } from '../admin-command-steps.js';
+import { splitAddress, printable } from '../../../../../client/printable-text.js';
+import { sanitized } from '../admin-command-advice.js';
 import { processNames, type GroupContext, type Member } from '../members.js';
 import type { GroupRule } from './rule.js';
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { CommandFacts } from '../../../../../../src/apps/vedette/compare/program/command-facts.js';
+import { CommandMetadata } from '../../../../../../src/apps/vedette/compare/program/command-metadata.js';
 import { ConnectionTap } from '../../../../../../src/apps/vedette/compare/program/connection-tap.js';
-import { Traffic } from '../../../../../../src/apps/vedette/compare/program/traffic.js';
+import { RecordedTraffic } from '../../../../../../src/apps/vedette/compare/program/recorded-traffic.js';
 
-const FACTS = new CommandFacts([
+const FACTS = new CommandMetadata([
   ['set', -3, ['write'], 1],
   ['sadd', -3, ['write'], 1],
   ['rpush', -3, ['write'], 1],
@@ -23,7 +23,7 @@ const marker = (number: number, shard = 0): string => `SETBIT vedette:acknowledg
 
 /** A key that ends with 1 is in the second shard. @param chunkBytes the size of the pieces in which data arrive */
 function connection(shard: number | null = 0, chunkBytes = Infinity) {
-  const traffic = new Traffic({
+  const traffic = new RecordedTraffic({
     shardCount: 2,
     shardOf: (key) => Number(key.endsWith('1')),
     nowMs: () => 0,

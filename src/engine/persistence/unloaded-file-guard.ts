@@ -1,0 +1,145 @@
+/**
+ * A start loads either the snapshot or the AOF. After a change of `appendonly` the other one may have the only copy of some writes,
+ * so with `data-loss-guards` it is set aside before anything replaces it.
+ */
+import { systemErrorText } from '../../base/platform/system-errors.js';
+import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
+import type { Server } from '../server/server.js';
+import type { AofDirectory } from './aof/aof-directory.js';
+
+const MAX_KEPT = 3;
+const MARKER_TEXT =
+  'The server has run without its AOF, so the snapshot may have writes that the AOF lacks.\n';
+const LOG_FILE = /^\.(?:\d+\.(?:base\.(?:rdb|aof)|incr\.aof|failed-sync-\d+)|journal-[ab])$/;
+/** A base without keys has only its header. */
+const EMPTY_BASE_BYTES = 256;
+
+export class UnloadedFileGuard {
+  constructor(
+    private readonly server: Server,
+    private readonly directory: AofDirectory,
+  ) {}
+
+  get isGuarded(): boolean {
+    return this.server.config.values['data-loss-guards'];
+  }
+
+  get hasAof(): boolean {
+    const { directory } = this;
+    return this.isFile(directory.manifestPath) || this.isFile(directory.inDataDirectory(directory.baseName));
+  }
+
+  get hasSnapshot(): boolean {
+    return this.isFile(this.snapshotPath);
+  }
+
+  /** The reason why a start must not treat the files of an AOF without a manifest as an empty AOF; null if they may be set aside. */
+  get lostManifestProblem(): string | null {
+    const { directory } = this;
+    if (!this.isGuarded || this.hasAof) return null;
+    const { aofFiles } = this;
+    const showsWrites = (name: string): boolean => {
+      if (name.endsWith('.watermark')) return aofFiles.length > 1;
+      // A crash while the AOF is first written from the snapshot leaves such files too.
+      const emptyBytes = name.endsWith('.incr.aof') ? 0 : EMPTY_BASE_BYTES;
+      return !this.hasSnapshot && (directory.sizeOf(bytesFromText(name)) ?? 0) > emptyBytes;
+    };
+    if (!aofFiles.some(showsWrites)) return null;
+    return (
+      `${directory.path} has the files of an AOF, but ${directory.manifestPath} is missing. ` +
+      'Restore the manifest, or move that directory away to start without its data.'
+    );
+  }
+
+  markAofUnused(): void {
+    if (!this.isGuarded || !this.hasAof) return;
+    const { platform, log } = this.server;
+    try {
+      // The next save syncs this directory.
+      platform.disk.writeFileSync(this.markerPath, Buffer.from(MARKER_TEXT));
+    } catch (error) {
+      log.warning(`Can't write ${this.markerPath}: ${systemErrorText(error)}`);
+    }
+  }
+
+  /** Records that the AOF has the whole dataset again. If a power failure undoes this, a snapshot is only kept needlessly. */
+  markAofUsed(): void {
+    const { platform, log } = this.server;
+    try {
+      if (this.isFile(this.markerPath)) platform.disk.unlinkSync(this.markerPath);
+    } catch (error) {
+      log.warning(`Can't remove ${this.markerPath}: ${systemErrorText(error)}`);
+    }
+  }
+
+  /** Called before the AOF is loaded, because the next save replaces the snapshot. @throws the system's error */
+  setAsideSnapshot(): void {
+    if (this.isGuarded && this.isFile(this.markerPath) && this.hasSnapshot) {
+      const name = textFromBytes(this.server.config.values.dbfilename);
+      const path = this.nextPath(this.directory.inDataDirectory(''), `${name}.unloaded-`);
+      this.server.platform.disk.renameSync(this.snapshotPath, path);
+      this.server.log.warning(
+        `This server has run without its AOF, so ${name} may have writes that the AOF lacks. The AOF is loaded, and the snapshot is kept in ${path}.`,
+      );
+    }
+    this.markAofUsed();
+  }
+
+  /** Called before a server that has not loaded its AOF writes another one. @throws the system's error */
+  setAsideAof(): void {
+    if (!this.isGuarded) return;
+    const { directory, server } = this;
+    const { disk } = server.platform;
+    const baseName = textFromBytes(directory.baseName);
+    const names = this.aofFiles;
+    if (names.length === 0) return;
+    const path = this.nextPath(`${directory.path}/`, `${baseName}.unloaded-`);
+    disk.makeDirectorySync(path);
+    for (const name of names) disk.renameSync(`${directory.path}/${name}`, `${path}/${name}`);
+    server.log.warning(
+      `The earlier AOF was not loaded, and may have writes that this server lacks. It is kept in ${path}.`,
+    );
+  }
+
+  /** The AOF's files in a safe order of removal: no start finds a watermark without a manifest, or a manifest without files. */
+  private get aofFiles(): string[] {
+    const { directory, server } = this;
+    const { disk } = server.platform;
+    if (disk.statusSync(directory.path)?.isDirectory !== true) return [];
+    const baseName = textFromBytes(directory.baseName);
+    const present = disk.listDirectorySync(directory.path);
+    const isPart = (name: string): boolean =>
+      name === baseName || (name.startsWith(baseName) && LOG_FILE.test(name.slice(baseName.length)));
+    const first = [`${baseName}.watermark`, `${baseName}.manifest`];
+    return [...first.filter((name) => present.includes(name)), ...present.filter(isPart)];
+  }
+
+  /** Returns the path for one more file that is set aside, and makes room for it. @param parent ends with a slash */
+  private nextPath(parent: string, prefix: string): string {
+    const { platform, log } = this.server;
+    const numbers = platform.disk
+      .listDirectorySync(parent)
+      .filter((name) => name.startsWith(prefix) && /^[1-9]\d{0,8}$/.test(name.slice(prefix.length)))
+      .map((name) => Number(name.slice(prefix.length)))
+      .sort((a, b) => b - a);
+    for (const number of numbers.slice(MAX_KEPT - 1)) {
+      const path = `${parent}${prefix}${number}`;
+      log.warning(`Deleting ${path}, because the limit for such files is ${MAX_KEPT}.`);
+      if (this.isFile(path)) platform.disk.unlinkSync(path);
+      else platform.disk.removeTreeSync(path);
+    }
+    return `${parent}${prefix}${(numbers.at(0) ?? 0) + 1}`;
+  }
+
+  private get snapshotPath(): string {
+    return this.directory.inDataDirectory(this.server.config.values.dbfilename);
+  }
+
+  private get markerPath(): string {
+    return `${this.directory.path}.unused`;
+  }
+
+  private isFile(path: string): boolean {
+    return this.server.platform.disk.statusSync(path)?.isFile === true;
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * Prevents an empty group from replacing one with data, as when members start without their volumes. Pure.
+ *
+ * A data file that no server would load prevents the founding, so that the operator can still move it to the right path. A backup can only
+ * be restored into running servers, so if one exists the group forms, but is *withheld* from clients.
+ */
+import { shortId } from '../../replication/dataset/identity.js';
+import type { DataEvidence } from '../model/dataset-identity.js';
+import type { MemberName } from '../model/member-list.js';
+import { waiting, type MemberCondition } from '../model/status-conditions.js';
+import { hasData, type Report } from '../model/status-report.js';
+import type { GroupView } from './group-view.js';
+
+export const WITHHELD = 'The group is new and empty, and serves no data';
+export const REMOUNT_ADVICE = 'If the members have started without their volumes, restart them with those.';
+
+export function foundingBlockers(reports: readonly Report[]): MemberCondition[] {
+  const signs = evidenceIn(reports);
+  const files = signs.filter(({ kind }) => kind === 'file');
+  const detail =
+    'No group forms until such files are moved away. To load them, use the names of --config: dump.rdb, or appendonlydir/. To start without them:';
+  if (files.length > 0)
+    return files.map(({ text }) => ({
+      kind: 'problem',
+      text,
+      detail,
+      command: startEmptyCommand(reports[0].name),
+    }));
+  return signs.filter(({ kind }) => kind === 'unread').map(({ text }) => waiting(text));
+}
+
+/** The evidence of existing data for which a new group is withheld from clients. */
+export function evidenceAtFounding(reports: readonly Report[]): DataEvidence[] | undefined {
+  const signs = evidenceIn(reports);
+  return signs.length === 0 ? undefined : signs;
+}
+
+/** A backup that was seen once stays evidence, because its location may have been unmounted too. */
+export function currentEvidence({ group, all }: GroupView): DataEvidence[] {
+  const seen = (group.signs ?? []).filter(({ kind }) => kind === 'backup');
+  const signs = [...all.flatMap((report) => report.signs ?? []), ...seen];
+  const found = signs.filter(({ kind }) => kind === 'backup');
+  return distinct(found.length > 0 ? found : signs);
+}
+
+/** Whether every member has read its backup location by now, and none has found data. */
+export function isConfirmedEmpty(groupView: GroupView): boolean {
+  return groupView.agreementOn(groupView.list) !== null && currentEvidence(groupView).length === 0;
+}
+
+export function withheldConditions(groupView: GroupView): MemberCondition[] {
+  const { name } = groupView.localMember;
+  const signs = currentEvidence(groupView);
+  const location = signs.find(({ kind }) => kind === 'backup')?.location;
+  const choice =
+    location === undefined
+      ? 'It starts when all members have found their backup location empty.'
+      : `${REMOUNT_ADVICE} Otherwise restore the backup with \`vedette restore --from ${location} ${name}\`.`;
+  const text = [`${WITHHELD}.`, ...signs.map((evidence) => evidence.text)].join(' ');
+  return [{ kind: 'dataset', text, detail: `${choice} To start empty:`, command: startEmptyCommand(name) }];
+}
+
+/** @param datasets the datasets that the waiting sidecars have served */
+export function sidecarConditions(name: MemberName, datasets: readonly string[]): MemberCondition[] {
+  if (datasets.length === 0) return [];
+  return [
+    {
+      kind: 'dataset',
+      text: `Sidecars refuse this group, because they have served dataset ${datasets.map(shortId).join(' and ')}.`,
+      detail: `${REMOUNT_ADVICE} To let the sidecars serve this group:`,
+      command: `vedette group adopt-sidecars ${name}`,
+    },
+  ];
+}
+
+/** @param served the dataset that the sidecar has served so far; null if there is none */
+export function mayServe(served: string | null, offered: string, { identity, isEphemeral }: Report): boolean {
+  return (
+    served === null ||
+    served === offered ||
+    isEphemeral === true ||
+    identity?.replaces.includes(served) === true
+  );
+}
+
+/** The condition that a sidecar logs, and puts into its error replies, while it refuses a group's dataset. */
+export function otherDatasetCondition(name: MemberName, offered: string, served: string): MemberCondition {
+  return {
+    kind: 'problem',
+    text: `This proxy has served dataset ${shortId(served)}, but ${name} has dataset ${shortId(offered)}.`,
+    detail: 'The members may have started without their volumes. For the next step, run:',
+    command: `vedette status ${name}`,
+  };
+}
+
+export function startEmptyCommand(name: MemberName): string {
+  return `vedette group start-empty ${name}`;
+}
+
+/** Backups are ignored if the group is founded with data. */
+function evidenceIn(reports: readonly Report[]): DataEvidence[] {
+  if (reports.some(({ isEphemeral }) => isEphemeral === true)) return [];
+  const ignoresFiles = reports.some((report) => report.ignoresFiles === true);
+  const isEmpty = !reports.some(hasData);
+  const signs = distinct(reports.flatMap((report) => report.signs ?? []));
+  return signs.filter(({ kind }) => (kind === 'file' ? !ignoresFiles : isEmpty));
+}
+
+function distinct(signs: readonly DataEvidence[]): DataEvidence[] {
+  const keyOf = ({ kind, location, text }: DataEvidence): string => `${kind} ${location ?? text}`;
+  return signs.filter(
+    (evidence, index) => signs.findIndex((each) => keyOf(each) === keyOf(evidence)) === index,
+  );
+}
