@@ -75,7 +75,7 @@ describe('the source tree', () => {
     expect(cyclesIn(imports)).toEqual([]);
     // The check finds a cycle as soon as one import points back.
     const program = join('apps', 'vedette', 'program');
-    imports.set(join('apps', 'vedette', 'screen'), [program]);
+    imports.set(join('apps', 'vedette', 'output-printer'), [program]);
     expect(cyclesIn(imports).flat()).toContain(program);
   });
 

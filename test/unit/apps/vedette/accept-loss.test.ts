@@ -17,6 +17,7 @@ async function run(servers: object[], others: readonly object[] = [], leader?: s
   const access = {
     machine: createNodePlatform(),
     request,
+    fetchReport: request,
     isMaster,
     fetchAllReports: async () => [await request(), ...others],
   };

@@ -122,7 +122,7 @@ describe('A candidate in a durable group', () => {
       kind: 'refuse',
       why: {
         kind: 'too-few-answers',
-        answers: 1,
+        responses: 1,
         needed: 2,
         missing: [A, C].map((each) => ({ host: member(each).host, port: 6379 })),
       },
@@ -131,7 +131,7 @@ describe('A candidate in a durable group', () => {
 
   it('counts no member twice, not even itself when it has the address of a former member', () => {
     expect(decide(answer(B, 10), answer(B, 10))).toMatchObject({
-      why: { kind: 'too-few-answers', answers: 1 },
+      why: { kind: 'too-few-answers', responses: 1 },
     });
   });
 

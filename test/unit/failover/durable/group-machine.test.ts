@@ -275,7 +275,6 @@ describe('the id of a server', () => {
     const second = restart(first, { isFileCopied: true });
     const third = restart(second, { isFileCopied: true });
     expect(JSON.parse(formatVoterStatus(third.machine.status(third)))).toMatchObject({
-      formerId: second.machine.member.id,
       formerIds: [second.machine.member.id, first.machine.member.id],
     });
   });
