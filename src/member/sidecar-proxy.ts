@@ -9,7 +9,7 @@ import type { Credentials } from '../client/credentials.js';
 import type { Timer } from '../base/platform/platform.js';
 import { bytesFromText } from '../base/resp/ascii.js';
 import type { Proxy } from '../proxy/proxy.js';
-import type { ProxyLatencyTracker } from '../proxy/latencies.js';
+import type { ProxyLatencyCounts } from '../proxy/latencies.js';
 import { shortId } from '../replication/dataset/identity.js';
 import { Passwords } from './access/passwords.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
@@ -82,7 +82,7 @@ export class SidecarProxy {
   private members: readonly MemberName[];
   private announcement: Routing['announcement'] = null;
   private slowServers: Routing['slowServers'] = [];
-  private latencies: ProxyLatencyTracker | undefined;
+  private latencies: ProxyLatencyCounts | undefined;
   private reportedLatencyMs = -1;
   private readonly runId: string;
   private timer: Timer | null = null;
@@ -114,7 +114,7 @@ export class SidecarProxy {
     this.conditions = new StatusConditionLog(schedule, machine.logOf('member'));
     this.runId = platform.random.hex(16);
     const peersPlatform = { clock: platform.clock, timers: platform.timers, network };
-    const request = (wantsSecret: boolean, waits?: ProxyLatencyTracker): PeerRequest => {
+    const request = (wantsSecret: boolean, waits?: ProxyLatencyCounts): PeerRequest => {
       const { userLogin: user } = this;
       const login = user === undefined ? this.passwords.localLogin : { user, passwordTokens: [] };
       return { groupToken: null, sender: null, order: null, wantsSecret, waits, ...login };

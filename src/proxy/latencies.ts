@@ -11,7 +11,7 @@ export const LATENCY_BUCKETS_MS: readonly number[] = [
 const MAX_ARRIVALS = 1024;
 
 /** The histogram counts of one proxy process. */
-export interface ProxyLatencyTracker {
+export interface ProxyLatencyCounts {
   readonly id: string;
   readonly counts: readonly number[];
 }

@@ -23,7 +23,7 @@ import { ClientError } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { count, hex, parseJson, type Shape } from '../../base/platform/json-schemas.js';
 import { PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-version.js';
-import { LATENCY_BUCKETS_MS, type ProxyLatencyTracker } from '../../proxy/latencies.js';
+import { LATENCY_BUCKETS_MS, type ProxyLatencyCounts } from '../../proxy/latencies.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { keyringShape, type Keyring } from '../model/keyring.js';
 import { memberName, type MemberName } from '../model/member-list.js';
@@ -108,7 +108,7 @@ export interface PeerRequest extends PasswordLogin {
   readonly fileLogins?: string;
   readonly wantsWaits?: boolean;
   /** The latency histogram of a sidecar. The sidecar pushes it, because the members cannot query sidecars. */
-  readonly waits?: ProxyLatencyTracker;
+  readonly waits?: ProxyLatencyCounts;
   /** From a sidecar that refuses the receiver's group: the dataset that it has served. */
   readonly expectedDataset?: string;
   readonly subscribes?: Topic;
@@ -132,7 +132,7 @@ export interface PeerResponse {
   readonly rememberedGeneration?: number;
   readonly slowLog?: SharedSlowLog;
   /** The latency histograms of the member's proxy, and of each sidecar that reports to it. */
-  readonly waits?: readonly ProxyLatencyTracker[];
+  readonly waits?: readonly ProxyLatencyCounts[];
   /** The result of the admin command `list-changes`. */
   readonly changes?: readonly ListedChange[];
 }
@@ -140,7 +140,7 @@ export interface PeerResponse {
 /** Gets the reason why an admin command is refused, or null and the command's results. */
 export type AdminCallback = (refusal: string | null, results?: Pick<PeerResponse, 'changes'>) => void;
 
-const latenciesShape: Shape<ProxyLatencyTracker> = v.object({
+const latenciesShape: Shape<ProxyLatencyCounts> = v.object({
   id: hex,
   counts: v.pipe(v.array(count), v.length(LATENCY_BUCKETS_MS.length + 1)),
 });

@@ -2,7 +2,7 @@
 import { fieldsOfValue } from '../../../client/info.js';
 import { elementsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { isError } from '../../../base/platform/is-error.js';
-import type { ProxyLatencyTracker } from '../../../proxy/latencies.js';
+import type { ProxyLatencyCounts } from '../../../proxy/latencies.js';
 import type { Status } from '../model/status.js';
 import { fieldsOfLines, numberIn, printableData, type Fields } from '../../../client/printable-text.js';
 import type { InstanceProbe } from '../reading/instance-probe.js';
@@ -27,7 +27,7 @@ export interface SlowEntry {
 
 /** The part of the load that the members of `vedette serve` know. */
 export interface MembersLoad {
-  readonly waits: readonly ProxyLatencyTracker[];
+  readonly waits: readonly ProxyLatencyCounts[];
   /** The group's slow log; null if no member has reported it. */
   readonly slowLog: readonly SlowEntry[] | null;
   readonly notes: readonly string[];
@@ -45,7 +45,7 @@ export interface ServerSample {
 export interface Sample {
   readonly atMs: number;
   readonly servers: readonly ServerSample[];
-  readonly waits: readonly ProxyLatencyTracker[];
+  readonly waits: readonly ProxyLatencyCounts[];
 }
 
 const SOURCE_LINE = /^(host=(.*) name=([^ ]*) user=([^ ]*)) connections=(\d+) cmds=(\d+) usec=(\d+)$/gm;
