@@ -157,10 +157,10 @@ export async function accessToMembers(
     return { machine: access.machine, target, cli, absence: error.message };
   }
   const current = access.autoRefreshing(reports);
-  const target = {
+  const target: Access['target'] = {
     ...targetOfMembers(reports[0].list, access.credentials, current, args),
     ...common,
-    askMembersLoad: () => access.fetchLoad(current()),
+    queryMembersLoad: () => access.fetchLoad(current()),
   };
   return { machine: access.machine, target, cli, reports };
 }

@@ -97,7 +97,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
         ? this.status.groups.some(({ master }) => master === step.master)
         : step.master !== '' &&
           step.text !== '' &&
-          'told' in STEPS[step.event] &&
+          STEPS[step.event].describe !== undefined &&
           !this.reportsHistory(step.observer);
     if (!isKept) return;
     // In a history, the end of a fault is the end of its suspicion.
