@@ -3,7 +3,7 @@
  * lacks the metrics of all that is not happening.
  */
 import { readFileSync } from 'node:fs';
-import yaml from 'js-yaml';
+import * as yaml from 'js-yaml';
 import { code, GENERATED, table } from './markdown.mjs';
 import { sourceTexts } from './names.mjs';
 

@@ -1,5 +1,5 @@
 /** Bitmaps, HyperLogLogs and texts that are longer than those of the random commands, so that the loops over words run. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import { needs } from '../support/programs.js';
 import { command, maybe, several, type RandomCommand } from './random/arguments.js';
@@ -18,7 +18,7 @@ describe('commands on long strings get the replies of Redis 8', () => {
   function check(commands: fc.Arbitrary<RandomCommand>, numRuns: number): Promise<void> {
     const sequences = fc.array(commands, { minLength: 40, maxLength: 60 });
     return fc.assert(
-      fc.asyncProperty(sequences, (sequence) => servers.compare(2, sequence)),
+      fc.property(sequences, (sequence) => servers.compare(2, sequence)),
       { numRuns },
     );
   }

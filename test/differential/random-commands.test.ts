@@ -2,7 +2,8 @@
  * Sends random sequences of data commands to this server and to each oracle. The replies and the resulting datasets
  * must be equal, apart from random/rules.ts and differences.ts. A failing sequence is shrunk to a short one.
  */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ORACLES } from '../support/oracles.js';
 import { needs } from '../support/programs.js';
@@ -41,7 +42,7 @@ describe.each(ORACLES)(
       before: readonly RandomCommand[] = [],
     ): Promise<void> {
       return fc.assert(
-        fc.asyncProperty(sequences, (commands) => servers.compare(protocol, [...before, ...commands])),
+        fc.property(sequences, (commands) => servers.compare(protocol, [...before, ...commands])),
         { numRuns: runs },
       );
     }

@@ -1,5 +1,6 @@
 /** An oracle as the replica of a Vedette master, and the reverse, have the master's dataset after random writes of every type. */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { comparableDataset } from '../support/dataset.js';
 import { ORACLES, oracleProgram } from '../support/oracles.js';
@@ -45,7 +46,7 @@ describe.each(ORACLES)('with %s, after random commands to the master', (oracle) 
         await until(async () => `${String(await replica.call('role'))}`.includes('connected'));
         const property = (command: Arbitrary<RandomCommand>): Promise<void> =>
           fc.assert(
-            fc.asyncProperty(sequencesFor(oracle, command), async (drawn) => {
+            fc.property(sequencesFor(oracle, command), async (drawn) => {
               const commands = drawn.filter(
                 (each) => masterProgram === 'Vedette' || !LOST_BY_STOCK.test(each.join(' ')),
               );

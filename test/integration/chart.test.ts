@@ -1,10 +1,10 @@
 /** The chart as Helm renders it. test/kubernetes/ runs it on a cluster. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { loadAll } from 'js-yaml';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { HELM } from '../../scripts/oracles.mjs';
 import { needs } from '../support/programs.js';
@@ -13,7 +13,6 @@ needs('helm');
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const CHART = join(ROOT, 'charts', 'vedette');
-const yaml = createRequire(import.meta.url)('js-yaml') as { safeLoadAll(text: string): unknown[] };
 
 type Labels = Record<string, string>;
 
@@ -83,7 +82,7 @@ function render(values: object, release = 'shop', ...flags: string[]): Manifest[
     ...flags,
   );
   expect(status, stderr).toBe(0);
-  return yaml.safeLoadAll(stdout).filter(Boolean) as Manifest[];
+  return loadAll(stdout).filter(Boolean) as Manifest[];
 }
 
 const ofKind = (manifests: Manifest[], kind: string): Manifest[] =>
@@ -216,7 +215,7 @@ describe('the chart', () => {
 
   test('has the version of the package', () => {
     const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Labels;
-    expect(yaml.safeLoadAll(readFileSync(join(CHART, 'Chart.yaml'), 'utf8'))).toMatchObject([
+    expect(loadAll(readFileSync(join(CHART, 'Chart.yaml'), 'utf8'))).toMatchObject([
       { version, appVersion: version },
     ]);
   });
@@ -352,7 +351,7 @@ describe('the chart', () => {
     expect(helm({}, 'template', 'shop', parent).stderr).toContain('nameOverride');
     for (const release of ['shop', 'vedette', 'long'.repeat(13)]) {
       const { stdout, stderr } = helm({ queue: { nameOverride: 'queue' } }, 'template', release, parent);
-      const manifests = yaml.safeLoadAll(stdout).filter(Boolean) as Manifest[];
+      const manifests = loadAll(stdout).filter(Boolean) as Manifest[];
       const names = manifests.map(({ kind, metadata }) => `${kind} ${metadata.name}`);
       expect(new Set(names).size, stderr).toBe(2 * render({}).length);
       const [cache, queue] = ofKind(manifests, 'StatefulSet');

@@ -3,10 +3,10 @@ import { spawn, type SpawnOptionsWithoutStdio } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
+import { load, YAML11_SCHEMA } from 'js-yaml';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ROOT } from '../support/documentation.js';
 import { freeMemberPort, freePorts } from '../support/ports.js';
@@ -19,9 +19,6 @@ interface Service {
   readonly healthcheck: { readonly test: string[] };
 }
 
-const yaml = createRequire(import.meta.url)('js-yaml') as {
-  safeLoad(text: string): { services: Record<string, Service> };
-};
 const PATIENTLY = { timeout: 120_000, interval: 1000 };
 
 const localText = (name: string): string =>
@@ -83,7 +80,9 @@ test(
     const text = localText('compose.yaml')
       .replaceAll('member-', '127.0.7.')
       .replace(/\$\{VEDETTE_PASSWORD.*\}/, 'secret');
-    const [first, ...others] = Object.values(yaml.safeLoad(text).services).map((service, index) => () => {
+    const [first, ...others] = Object.values(
+      (load(text, { schema: YAML11_SCHEMA }) as { services: Record<string, Service> }).services,
+    ).map((service, index) => () => {
       const env = {
         PATH: `${join(ROOT, 'bin')}:${process.env.PATH}`,
         VEDETTE_DIR: join(directory, String(index)),

@@ -1,7 +1,7 @@
 /** Runs before each test file. */
 import { chmodSync, existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, TestRunner, vi } from 'vitest';
 import { SEED } from './fixed-seeds.js';
 

@@ -1,5 +1,5 @@
 /** The ledgers of three members on virtual disks, without servers and a network, and the properties that they must have. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import type { Assignment } from '../../src/instance/administration/config-changes.js';
 import { createLogger } from '../../src/base/log/logger.js';

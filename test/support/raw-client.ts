@@ -18,7 +18,7 @@ export class RawClient {
   constructor(to: number | Socket, host = '127.0.0.1') {
     this.socket = (typeof to === 'number' ? connect(to, host) : to)
       .setNoDelay(true)
-      .on('data', (chunk) => {
+      .on('data', (chunk: Buffer) => {
         this.unparsed = Buffer.concat([this.unparsed, chunk]);
         this.wake();
       })

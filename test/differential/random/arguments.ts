@@ -2,7 +2,8 @@
  * The arguments of random commands. There are few keys, so that commands access each other's values.
  * Arguments are mostly valid, sometimes at their limits and sometimes invalid.
  */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 
 export type RandomCommand = string[];
 

@@ -1,5 +1,6 @@
 /** Random commands on positions. */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import {
   key,
   count,

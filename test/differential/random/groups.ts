@@ -2,7 +2,8 @@
  * The groups of random commands. Each group has commands for one type of data, and some that create keys of
  * other types.
  */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import type { RandomCommand } from './arguments.js';
 import { bitmaps } from './bitmaps.js';
 import { geo } from './geo.js';

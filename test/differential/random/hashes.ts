@@ -1,5 +1,6 @@
 /** Random commands on hashes. */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import {
   randomCount,
   key,

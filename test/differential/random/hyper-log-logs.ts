@@ -1,5 +1,6 @@
 /** Random commands on HyperLogLogs. */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import { key, value, command, several, type RandomCommand } from './arguments.js';
 
 export const hyperLogLogs: Arbitrary<RandomCommand> = fc.oneof(

@@ -1,5 +1,6 @@
 /** Sequences of random commands that an oracle and this server can both be sent. */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import type { Oracle } from '../../support/oracles.js';
 import { changesState } from '../differences.js';
 import type { RandomCommand } from './arguments.js';

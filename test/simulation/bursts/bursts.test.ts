@@ -1,5 +1,5 @@
 /** A durable group under bursts of faults. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bursts, type Burst } from './plans.js';
 import { BurstRun } from './run.js';
@@ -11,6 +11,6 @@ function expectPromiseKept(burst: Burst): void {
   expect(new BurstRun(burst).execute()).toEqual([]);
 }
 
-test('after a burst of faults a majority serves, and has each acknowledged write', () => {
-  fc.assert(fc.property(bursts, expectPromiseKept), { numRuns: BURSTS, unbiased: true });
+test('after a burst of faults a majority serves, and has each acknowledged write', async () => {
+  await fc.assert(fc.property(bursts, expectPromiseKept), { numRuns: BURSTS, plugins: [fc.unbiased()] });
 });

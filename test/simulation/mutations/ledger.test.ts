@@ -1,5 +1,5 @@
 /** Deliberate faults in the ledger and in the order of changes. Drawn runs are too short for these, so other checks find them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ConfigChangeLog } from '../../../src/instance/administration/config-change-log.js';
 import { ConfigChangeQueue } from '../../../src/member/access/config-change-queue.js';
 import { ConfigFilePrecedence } from '../../../src/member/access/config-file-precedence.js';
@@ -30,13 +30,26 @@ function keepsConcurrentChanges(): boolean {
   return world.serverOf('a')?.server.acl.find('app')?.describe().match(/~/g)?.length === 3;
 }
 
+async function holds<Inputs>(
+  property: fc.Property<Inputs>,
+  parameters: fc.Parameters<Inputs>,
+): Promise<boolean> {
+  try {
+    await fc.assert(property, { ...parameters, endOnFailure: true });
+    return true;
+  } catch (error) {
+    if (error instanceof Error && error.message.startsWith('Property failed')) return false;
+    throw error;
+  }
+}
+
 const CHECKS = {
   convergence: () =>
-    !fc.check(ledgersConverge, {
+    holds(ledgersConverge, {
       examples: [[OLD_DISK_MEETS_NEW.map((kind) => [kind, 0, kind === 'forget' ? 'y' : 'x'])]],
       ...RUNS,
-    }).failed,
-  config: () => !fc.check(configFollowsModel, RUNS).failed,
+    }),
+  config: () => holds(configFollowsModel, RUNS),
   order: keepsConcurrentChanges,
 };
 type Rule = keyof typeof CHECKS;
@@ -44,7 +57,7 @@ type Rule = keyof typeof CHECKS;
 const breaking = (rule: Rule) => ({ plan: () => rule, rules: [rule] });
 
 testMutationsWith<Rule>(
-  (rule) => (CHECKS[rule]() ? null : { rule, report: `the check of ${rule} fails` }),
+  async (rule) => ((await CHECKS[rule]()) ? null : { rule, report: `the check of ${rule} fails` }),
   [
     {
       name: 'the leader lets all servers make changes at once',

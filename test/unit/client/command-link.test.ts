@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CommandLink, type CommandLinkOwner } from '../../../src/client/command-link.js';
 import { ClientError } from '../../../src/client/errors.js';
@@ -83,12 +83,12 @@ describe('replies', () => {
     ]);
   });
 
-  test('replies do not depend on the division into chunks', () => {
+  test('replies do not depend on the division into chunks', async () => {
     const large = 'v'.repeat(70_000);
     const bytes = `+OK\r\n*3\r\n$4\r\na\r\nb\r\n*2\r\n:1\r\n$${large.length}\r\n${large}\r\n-ERR x\r\n$2\r\nhi\r\n:12345678901234567890\r\n`;
     const whole = repliesTo(bytes, 4);
     expect(whole).toHaveLength(4);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat(bytes.length), { maxLength: 8 }), (cuts) => {
         cuts.sort((a, b) => a - b);
         expect(repliesTo(bytes, 4, cuts)).toEqual(whole);
@@ -283,12 +283,12 @@ describe('the end of a link', () => {
     expect(replies).toEqual(['2']);
   });
 
-  test('random bytes never make a link throw', () => {
+  test('random bytes never make a link throw', async () => {
     const piece = fc.oneof(
       fc.constantFrom('*', '$', '+', '-', ':', '\r\n', '1', '-1', '0', '3', '99999999999999999999', 'abc'),
       fc.string({ unit: 'binary-ascii', maxLength: 4 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(piece, { maxLength: 12 }), { maxLength: 6 }), (chunks) => {
         const { link, peer } = connectedLink();
         for (let i = 0; i < 50; i++) link.send(['PING'], () => undefined);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { ReplyParser } from '../../../src/client/reply-parser.js';
@@ -25,9 +25,9 @@ const REPLIES: readonly (readonly [encoded: string, reply: Reply])[] = [
 ];
 
 describe('parsing replies', () => {
-  it('gives the same replies for every division into chunks', () => {
+  it('gives the same replies for every division into chunks', async () => {
     const sequence = fc.array(fc.constantFrom(...REPLIES), { minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(sequence, fc.array(fc.nat({ max: 120 }), { maxLength: 8 }), (replies, cuts) => {
         const bytes = replies.map(([encoded]) => encoded).join('');
         const places = [0, ...cuts.filter((cut) => cut < bytes.length), bytes.length].sort((a, b) => a - b);

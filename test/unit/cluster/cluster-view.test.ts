@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import { KnownNode } from '../../../src/cluster/view/node.js';
@@ -39,7 +39,7 @@ function expectSlots(set: SlotSet, slots: readonly Slot[]): void {
 }
 
 describe('a set of slots', () => {
-  it('is combined with another one like a list', () => {
+  it('is combined with another one like a list', async () => {
     const property = fc.property(someSlots, someSlots, (ours, theirs) => {
       const [set, other] = [new SlotSet(setOf(ours).bitmap), setOf(theirs)];
       const shared = ours.filter((slot) => theirs.includes(slot));
@@ -51,7 +51,7 @@ describe('a set of slots', () => {
       set.addAll(other);
       expectSlots(set, ascending([...ours, ...theirs]));
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
   it('uses the bit order of the bus', () => {
@@ -82,7 +82,7 @@ describe('the view of the cluster', () => {
     expect(view.unclaimed.has(slot)).toBe(false);
   });
 
-  it('assigns many slots at once as it does one by one', () => {
+  it('assigns many slots at once as it does one by one', async () => {
     const changes = fc.array(fc.tuple(someSlots, fc.constantFrom(0, 1, null)), { maxLength: 5 });
     const property = fc.property(changes, (assignments) => {
       const [atOnce, oneByOne] = [true, false].map((isAtOnce) => {
@@ -103,7 +103,7 @@ describe('the view of the cluster', () => {
       });
       expect(atOnce).toEqual(oneByOne);
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
   it('rejects a second node with the same id, and a node as its own master', () => {

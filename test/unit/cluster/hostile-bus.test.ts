@@ -1,5 +1,5 @@
 /** Any process can connect to the bus. Its messages change nothing, and the log reports each kind once. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeMessage } from '../../../src/cluster/bus/decoder.js';
 import { encodeMessage } from '../../../src/cluster/bus/encoder.js';
@@ -151,11 +151,11 @@ describe('bytes from a stranger', () => {
     expect(knowledge(cluster)).toBe(before);
   });
 
-  it('with random changes neither end the node nor change its view', () => {
+  it('with random changes neither end the node nor change its view', async () => {
     const cluster = ClusterWorld.of(2, 0);
     const before = knowledge(cluster);
     const templates = [message({ type: 'auth-req' }), message({ type: 'fail', failed: STRANGER })];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...templates),
         fc.array(fc.tuple(fc.nat(2295), fc.nat(255)), { maxLength: 12 }),

@@ -1,5 +1,5 @@
 /** The message format of the bus: messages as Redis nodes send them, and arbitrary bytes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeMessage } from '../../../src/cluster/bus/decoder.js';
 import { encodeMessage } from '../../../src/cluster/bus/encoder.js';
@@ -256,10 +256,10 @@ describe('the decoder', () => {
     }
   });
 
-  it('never throws for arbitrary bytes', () => {
+  it('never throws for arbitrary bytes', async () => {
     const anyBody = fc.uint8Array({ minLength: 2256, maxLength: 2900 });
     const edits = fc.array(fc.tuple(fc.nat(2899), fc.nat(255)), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(anyBody, fc.nat(12), edits, (content, type, changes) => {
         const bytes = Buffer.from(content);
         bytes.writeUInt16BE(1, 8);
@@ -281,9 +281,9 @@ describe('the stream of a connection', () => {
     encodeMessage({ header: header(), body: { type: 'fail', failed: OTHER } }),
   ];
 
-  it('is split into its messages, however the chunks are cut', () => {
+  it('is split into its messages, however the chunks are cut', async () => {
     const stream = Buffer.concat(messages);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 4000 }), { minLength: 1, maxLength: 60 }), (sizes) => {
         const reader = new FrameReader();
         const cut: Buffer[] = [];

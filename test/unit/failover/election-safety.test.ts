@@ -1,5 +1,5 @@
 /** Safety of elections under any behaviour of network and disks. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ElectionGroup } from './election-group.js';
 
@@ -22,9 +22,9 @@ function play(
   return group;
 }
 
-it('no epoch gets two leaders or two votes of one voter, even if the network and the disks fail', () => {
+it('no epoch gets two leaders or two votes of one voter, even if the network and the disks fail', async () => {
   let won = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 5 }),
       fc.integer({ min: 1, max: 5 }),
@@ -46,8 +46,8 @@ it('no epoch gets two leaders or two votes of one voter, even if the network and
   expect(won).toBeGreaterThan(1000);
 });
 
-it('a leader is elected soon when messages and disks work, even if all sentinels agree at the same moment', () => {
-  fc.assert(
+it('a leader is elected soon when messages and disks work, even if all sentinels agree at the same moment', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 7 }),
       fc.nat(),

@@ -1,5 +1,5 @@
 /** The users and settings of a group of `vedette serve`, in virtual time. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
@@ -334,7 +334,7 @@ describe('the file of --config', () => {
     for (const host of THREE.members) expect(setting(world, host, 'maxmemory')).toBe('1200000000');
   });
 
-  test('follows the model of its rule at whole members', () => {
+  test('follows the model of its rule at whole members', async () => {
     const optionsWith = (line?: string) => ({
       ...THREE,
       directives: line === undefined ? [] : [`timeout ${line}`],
@@ -348,7 +348,7 @@ describe('the file of --config', () => {
     ] as const;
     for (const [kind, first, line] of [
       ...thereAndBack,
-      ...fc.sample(ruleSteps, { seed: SEED, numRuns: 8 }),
+      ...(await fc.sample(ruleSteps, { seed: SEED, numRuns: 8 })),
     ]) {
       for (const at of kind === 'rollout' ? [0, 1, 2] : [first]) {
         const host = THREE.members[at];

@@ -1,6 +1,6 @@
 /** The ledger of users and settings, its file and its exchange, without whole members. */
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SEED } from '../../support/fixed-seeds.js';
 import { configFollowsModel, LEDGER_PATH, Ledgers, ledgersConverge } from '../../support/ledgers.js';
@@ -14,12 +14,12 @@ function withUsers(...names: string[]): Ledgers {
   return group;
 }
 
-test('one answer brings all changes, and no deleted user returns, after any losses of power and restored disks', () => {
-  fc.assert(ledgersConverge, { seed: SEED, numRuns: 150 });
+test('one answer brings all changes, and no deleted user returns, after any losses of power and restored disks', async () => {
+  await fc.assert(ledgersConverge, { seed: SEED, numRuns: 150 });
 });
 
-test('the rule for --config holds for every sequence of commands, edits and restarts', () => {
-  fc.assert(configFollowsModel, { seed: SEED, numRuns: 100 });
+test('the rule for --config holds for every sequence of commands, edits and restarts', async () => {
+  await fc.assert(configFollowsModel, { seed: SEED, numRuns: 100 });
 });
 
 test('a member that returns gets only the last changes, also after all have restarted and have forgotten deleted users', () => {

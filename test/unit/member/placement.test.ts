@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { placeShards, type Machine } from '../../../src/member/decisions/shard-placement.js';
 import { parseMemberName, type MemberName } from '../../../src/member/model/member-list.js';
@@ -28,7 +28,7 @@ function arrivals(before: readonly MemberName[][], after: readonly MemberName[][
   return before.flatMap((names, index) => after[index].filter((name) => !names.includes(name)));
 }
 
-test('from any placement each shard gets distinct machines in as many zones as possible, and then stays', () => {
+test('from any placement each shard gets distinct machines in as many zones as possible, and then stays', async () => {
   const holds = fc.property(
     anyMachines,
     counts,
@@ -59,10 +59,10 @@ test('from any placement each shard gets distinct machines in as many zones as p
       expect(placeShards(machines.toReversed(), present, count)).toEqual(placed);
     },
   );
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
-test('zones of equal size give all machines equally many servers and masters', () => {
+test('zones of equal size give all machines equally many servers and masters', async () => {
   const holds = fc.property(
     fc.integer({ min: 1, max: 4 }),
     fc.integer({ min: 1, max: 3 }),
@@ -79,10 +79,10 @@ test('zones of equal size give all machines equally many servers and masters', (
       ).toBeLessThan(2);
     },
   );
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
-test('an added machine takes only its share, and added shards move no server', () => {
+test('an added machine takes only its share, and added shards move no server', async () => {
   const holds = fc.property(fc.integer({ min: 3, max: 9 }), counts, counts, (size, count, added) => {
     const before = placeShards(evenMachines(size), [], count);
     const grown = evenMachines(size + 1);
@@ -92,10 +92,10 @@ test('an added machine takes only its share, and added shards move no server', (
     );
     expect(arrivals(before, placeShards(evenMachines(size), before, count + added))).toEqual([]);
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
-test('a replacement takes exactly the servers of the machine that leaves', () => {
+test('a replacement takes exactly the servers of the machine that leaves', async () => {
   const holds = fc.property(anyMachines, counts, ([leaving, ...others], count) => {
     const before = placeShards([leaving, ...others], [], count);
     const after = placeShards([{ ...leaving, name: parseMemberName('new') }, ...others], before, count);
@@ -103,7 +103,7 @@ test('a replacement takes exactly the servers of the machine that leaves', () =>
       before.flat().filter((name) => name === leaving.name).length,
     );
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
 test('fewer masters than machines lie in different zones', () => {

@@ -1,5 +1,5 @@
 /** A client never gets the reply of another command, even if the proxy and the master disagree about the commands. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ShardConnection } from '../../../src/proxy/cluster/lanes/shard-connection.js';
 import { ReplyOrder } from '../../../src/proxy/cluster/order/reply-order.js';
@@ -209,9 +209,9 @@ it('without tags, an outcome with too many commands or replies is a mismatch', (
   ]);
 });
 
-it('a sequence agrees with a plain list of all commands', () => {
+it('a sequence agrees with a plain list of all commands', async () => {
   const step = fc.tuple(fc.constantFrom('client', 'rewritten', 'own', 'reply', 'reply'), fc.nat(50));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { size: 'medium' }), (steps) => {
       const queue = new CommandQueue({ usedBytes: 0 });
       const sequence = new CommandSequence(queue);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Backlog, type BacklogCursor } from '../../../src/replication/backlog.js';
 import { toOffset } from '../../../src/replication/ids-and-offsets.js';
@@ -57,8 +57,8 @@ describe('Backlog', () => {
     expect(new Backlog(1, toOffset(0)).sizeBytes).toBe(SIZE);
   });
 
-  it('gives a reader the bytes from its offset on, for pieces of any length', () => {
-    fc.assert(
+  it('gives a reader the bytes from its offset on, for pieces of any length', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 5000 }), { minLength: 1, maxLength: 40 }),
         fc.integer({ min: 1, max: 3000 }),

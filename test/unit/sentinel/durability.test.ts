@@ -1,5 +1,5 @@
 /** Power failures during failovers: a sentinel's disk must hold all that it has told others. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MASTER_NAME, SentinelWorld } from '../../support/sentinel-world.js';
 
@@ -23,13 +23,13 @@ function mountFile(group: SentinelWorld, name: string): void {
 }
 
 describe('sentinels that lose power at any moment of a failover', () => {
-  it('they restart from a whole file, vote once per epoch, and end with one master', () => {
+  it('they restart from a whole file, vote once per epoch, and end with one master', async () => {
     const crash = fc.record({
       victim: fc.constantFrom(...SENTINELS),
       afterMs: fc.double({ min: 990, max: 1060, noNaN: true }),
       downForMs: fc.integer({ min: 10, max: 3000 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat(),
         fc.array(crash, { minLength: 1, maxLength: 3 }),

@@ -43,8 +43,8 @@ export class BreakingRelay {
       // The server executes all that it has got before the proxy learns of the break.
       server.end();
     };
-    server.setNoDelay(true).on('data', (chunk) => pass('replies', proxy, chunk));
-    proxy.setNoDelay(true).on('data', (chunk) => pass('commands', server, chunk));
+    server.setNoDelay(true).on('data', (chunk: Buffer) => pass('replies', proxy, chunk));
+    proxy.setNoDelay(true).on('data', (chunk: Buffer) => pass('commands', server, chunk));
     server.on('close', () => (isBroken && !proxy.destroyed ? proxy.resetAndDestroy() : proxy.end()));
     proxy.on('close', () => server.destroy());
     for (const socket of [proxy, server]) socket.on('error', () => socket.destroy());

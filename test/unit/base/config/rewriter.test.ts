@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { REWRITE_SIGNATURE, rewriteConfigText } from '../../../../src/base/config/rewriter.js';
 import type { OptionLines, OptionOfLine } from '../../../../src/base/config/rewriter.js';
@@ -120,8 +120,8 @@ describe('rewriting, for any file', () => {
       .map((each) => each.trim())
       .filter((each) => each.startsWith('#') && !each.startsWith('# ???') && each !== REWRITE_SIGNATURE);
 
-  it('a second rewrite changes nothing', () => {
-    fc.assert(
+  it('a second rewrite changes nothing', async () => {
+    await fc.assert(
       fc.property(file, options, (old, wanted) => {
         const once = rewriteConfigText(old, wanted, byFirstWord);
         expect(rewriteConfigText(once, wanted, byFirstWord)).toBe(once);
@@ -129,16 +129,16 @@ describe('rewriting, for any file', () => {
     );
   });
 
-  it('every comment stays, in order', () => {
-    fc.assert(
+  it('every comment stays, in order', async () => {
+    await fc.assert(
       fc.property(file, options, (old, wanted) => {
         expect(comments(rewriteConfigText(old, wanted, byFirstWord))).toEqual(comments(old));
       }),
     );
   });
 
-  it('an option has exactly its forced lines, and other options keep theirs', () => {
-    fc.assert(
+  it('an option has exactly its forced lines, and other options keep theirs', async () => {
+    await fc.assert(
       fc.property(file, options, (old, wanted) => {
         const text = rewriteConfigText(old, wanted, byFirstWord);
         const linesOf = (source: string, name: string): string[] =>

@@ -1,13 +1,13 @@
 /** The dates in log lines agree with JavaScript's Date. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { formatTimestamp } from '../../../../src/base/log/timestamp.js';
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
-test('every moment between the years 1 and 9999 has the correct date', () => {
+test('every moment between the years 1 and 9999 has the correct date', async () => {
   const moment = fc.date({ min: new Date('0001-01-01'), max: new Date('9999-12-31'), noInvalidDate: true });
-  fc.assert(
+  await fc.assert(
     fc.property(moment, (date) => {
       const [, month, day, time] = /-(\d\d)-(\d\d)T([\d:.]+)Z$/.exec(date.toISOString()) ?? [];
       const expected = `${day} ${MONTHS[Number(month) - 1]} ${date.getUTCFullYear()} ${time}`;

@@ -2,7 +2,7 @@
  * Replacing a text in place. After each possible crash the file can be read, and its text is not older than the last
  * durable one.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   isText,
@@ -118,12 +118,12 @@ describe('replacing in place', () => {
     }
   });
 
-  it('after a power failure the file has the old text, or the new one if its copy is durable', () => {
+  it('after a power failure the file has the old text, or the new one if its copy is durable', async () => {
     const lines = fc
       .array(fc.stringMatching(/^(?:# )?[a-z0-9 "]{0,24}$/), { maxLength: 12 })
       .map((all) => all.map((line) => `${line}\n`).join(''));
     const survivors = fc.array(fc.boolean(), { minLength: 1, maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(lines, lines, survivors, fc.nat(), fc.nat(), (old, next, survives, stop, cut) => {
         const steps = stepsInPlace(bytesOf(old), bytesOf(next));
         const lastStep = stop % steps.length;

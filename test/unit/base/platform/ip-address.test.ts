@@ -1,5 +1,5 @@
 /** Numeric addresses are recognised exactly as node:net does. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isIP } from 'node:net';
 import { expect, test } from 'vitest';
 import { addressFamily, isNumericAddress } from '../../../../src/base/platform/ip-address.js';
@@ -30,16 +30,16 @@ test.each([
   expect(isIP(host)).toBe(family);
 });
 
-test('similar texts are classified as in node:net', () => {
+test('similar texts are classified as in node:net', async () => {
   const pieces = fc.constantFrom('0', '1', 'ff', 'abcd', '12345', '255', '1.2.3.4', ':', '::', '.', 'g');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pieces, { maxLength: 18 }), (parts) => {
       const host = parts.join('');
       expect(isNumericAddress(host)).toBe(isIP(host) !== 0);
     }),
     { numRuns: 2000 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), (host) => {
       expect(addressFamily(host)).toBe(isIP(host));
     }),

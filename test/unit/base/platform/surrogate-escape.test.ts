@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeEscaping, encodeUnescaping } from '../../../../src/base/platform/surrogate-escape.js';
 
@@ -7,8 +7,8 @@ const EDGES = [
   0x41, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xb2, 0xbf, 0xc0, 0xc2, 0xe0, 0xed, 0xef, 0xf0, 0xf4, 0xff,
 ];
 
-test('all bytes come back unchanged', () => {
-  fc.assert(
+test('all bytes come back unchanged', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...EDGES), { maxLength: 12 }), (numbers) => {
       const bytes = Buffer.from(numbers).latin1Slice();
       expect(encodeUnescaping(decodeEscaping(bytes))).toBe(bytes);

@@ -1,5 +1,5 @@
 /** Text operations on bytes. They change only ASCII characters. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   bytesFromText,
@@ -41,12 +41,12 @@ test('bytes are ordered as by memcmp, shorter strings first', () => {
   expect(compareBytes('a', 'a')).toBe(0);
 });
 
-test('text is converted to the bytes of its UTF-8 encoding', () => {
+test('text is converted to the bytes of its UTF-8 encoding', async () => {
   expect(bytesFromText('plain')).toBe('plain');
   expect(bytesFromText('é€')).toBe('\xc3\xa9\xe2\x82\xac');
   expect(textFromBytes('\xc3\xa9\xe2\x82\xac')).toBe('é€');
   expect(textFromBytes('\xff')).toBe('\ufffd');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       expect(textFromBytes(bytesFromText(text))).toBe(text);
     }),
@@ -64,8 +64,8 @@ describe('quoting', () => {
     expect(quoteBytes(piece.repeat(50))).toBe(`"${quoteBytes(piece).slice(1, -1).repeat(50)}"`);
   });
 
-  test('splitting into words reverses quoting', () => {
-    fc.assert(
+  test('splitting into words reverses quoting', async () => {
+    await fc.assert(
       fc.property(fc.array(bytes, { maxLength: 5 }), (words) => {
         expect(splitArgs(words.map(quoteBytes).join(' '))).toEqual(words);
       }),
@@ -95,12 +95,12 @@ describe('splitting into words', () => {
     ['"a""b"', null],
   ])('%j is split into %j', (line, words) => expect(splitArgs(line)).toEqual(words));
 
-  test('splitting into words never throws', () => {
+  test('splitting into words never throws', async () => {
     const hostile = fc.string({
       unit: fc.constantFrom('"', "'", '\\', 'x', '4', ' ', 'a', '\0'),
       maxLength: 20,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(hostile, (line) => {
         const words = splitArgs(line);
         if (words !== null) expect(words.join('').length).toBeLessThanOrEqual(line.length);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BytesMap, BytesSet, hasWeakHash, safeKeyOf } from '../../../../src/base/resp/bytes-map.js';
 
@@ -6,7 +6,7 @@ const LONG = 'x'.repeat(16_383);
 const KEYS = ['', 'a', '123456', '1234567', '4294967294', '12345678901', LONG, `${LONG}a`, `${LONG}b`];
 
 describe('BytesMap', () => {
-  it('behaves like a Map, order included, for keys of every kind', () => {
+  it('behaves like a Map, order included, for keys of every kind', async () => {
     const step = fc.tuple(
       fc.constantFrom('set', 'set', 'delete', 'clear'),
       fc.constantFrom(...KEYS),
@@ -28,7 +28,7 @@ describe('BytesMap', () => {
       ]);
       for (const key of KEYS) expect([map.has(key), map.get(key)]).toEqual([model.has(key), model.get(key)]);
     });
-    fc.assert(property, { seed: 1, numRuns: 100 });
+    await fc.assert(property, { seed: 1, numRuns: 100 });
   });
 
   it('gives V8 no key whose hash a peer can predict', () => {

@@ -1,5 +1,5 @@
 /** Glob patterns. The expected results were compared with redis-server's KEYS. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { matchesGlob } from '../../../../src/base/resp/glob.js';
 import { prepareGlob } from '../../../../src/base/resp/compiled-glob.js';
@@ -128,8 +128,8 @@ describe('any pattern', () => {
     return Math.min(i + 1, pattern.length);
   }
 
-  test('every pattern gives the result of an exhaustive search', () => {
-    fc.assert(
+  test('every pattern gives the result of an exhaustive search', async () => {
+    await fc.assert(
       fc.property(patterns, texts, (pattern, text) => {
         expect(matchesGlob(pattern, text)).toBe(matchesByRecursion(pattern, text));
       }),
@@ -138,12 +138,12 @@ describe('any pattern', () => {
   });
 });
 
-test('a prepared pattern matches the same texts', () => {
+test('a prepared pattern matches the same texts', async () => {
   const pieces = [...'aab**?[]\\', '[ab]', '[^a]', '[a-', '[]', HIGH, '?'.repeat(14), '*'.repeat(130)];
   const joined = (parts: string[]) =>
     fc.array(fc.constantFrom(...parts), { maxLength: 6 }).map((chosen) => chosen.join(''));
   const texts = fc.array(joined([...'aab]\\*', HIGH, 'ab'.repeat(7)]), { minLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(joined(pieces), texts, (pattern, all) =>
       all.every(
         (text) =>

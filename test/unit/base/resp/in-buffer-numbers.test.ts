@@ -1,5 +1,5 @@
 /** Numbers in buffers follow the same rules as numbers in strings. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   doubleIn,
@@ -32,8 +32,8 @@ const text = fc.oneof(
   ),
 );
 
-test('bytes are read as the same numbers as their text', () => {
-  fc.assert(
+test('bytes are read as the same numbers as their text', async () => {
+  await fc.assert(
     fc.property(text, (given) => {
       const bytes = Buffer.from(`1${given}1`, 'latin1');
       expect(integerIn(bytes, 1, 1 + given.length)).toBe(parseSafeInteger(given));
@@ -43,9 +43,9 @@ test('bytes are read as the same numbers as their text', () => {
   );
 });
 
-test('integers are written with the digits of their text', () => {
+test('integers are written with the digits of their text', async () => {
   const nearPowers = fc.tuple(fc.nat(18), fc.integer({ min: -1, max: 1 })).map(([n, step]) => 10 ** n + step);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(fc.maxSafeInteger(), fc.integer(), nearPowers, fc.constantFrom(2 ** 63, -1e30, Infinity)),
       (value) => {
@@ -57,12 +57,12 @@ test('integers are written with the digits of their text', () => {
   );
 });
 
-test('doubles are written with the characters of their text', () => {
+test('doubles are written with the characters of their text', async () => {
   const decimal = fc
     .tuple(fc.maxSafeInteger(), fc.nat(15), fc.nat(9))
     .map(([digits, dropped, decimals]) => Math.trunc(digits / 10 ** dropped) / 10 ** decimals);
   const bytes = Buffer.alloc(40);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.double(), decimal, decimal), (value) => {
       expect(bytes.toString('latin1', 1, writeDouble(bytes, 1, value))).toBe(formatDouble(value));
     }),

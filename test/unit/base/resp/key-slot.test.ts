@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
 import { SEED } from '../../../support/fixed-seeds.js';
@@ -36,7 +36,7 @@ function slotOf(key: string): number {
   return crc % 16384;
 }
 
-it('a slot is the CRC16 of the key or its hash tag', () => {
+it('a slot is the CRC16 of the key or its hash tag', async () => {
   expect(keySlot('123456789')).toBe(0x31c3);
   const unit = fc.oneof(
     fc.constantFrom('{', '}'),
@@ -46,5 +46,5 @@ it('a slot is the CRC16 of the key or its hash tag', () => {
     fc.string({ unit, maxLength: 30, size: 'max' }),
     (key) => keySlot(key) === slotOf(key),
   );
-  fc.assert(property, { seed: SEED, numRuns: 2000 });
+  await fc.assert(property, { seed: SEED, numRuns: 2000 });
 });

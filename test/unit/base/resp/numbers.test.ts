@@ -1,5 +1,5 @@
 /** Numbers in byte strings: the formats that Redis accepts and prints. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   formatDouble,
@@ -65,8 +65,8 @@ describe('integers', () => {
     expect(parseUint64('-1')).toBeNull();
   });
 
-  test('formatted integers parse to the same value', () => {
-    fc.assert(
+  test('formatted integers parse to the same value', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: INT64_MIN, max: INT64_MAX }), (value) => {
         expect(parseInt64(String(value))).toBe(value);
         const isSafe = Number.isSafeInteger(Number(value));
@@ -167,8 +167,8 @@ describe('doubles', () => {
     [NaN, 'nan'],
   ])('%d is formatted as %s', (value, text) => expect(formatDouble(value)).toBe(text));
 
-  test('formatted doubles parse to the same value, here and in JavaScript', () => {
-    fc.assert(
+  test('formatted doubles parse to the same value, here and in JavaScript', async () => {
+    await fc.assert(
       fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) => {
         const text = formatDouble(value);
         expect(parseDouble(text)).toBe(value);

@@ -1,5 +1,5 @@
 /** The output buffer: all reply types in both protocols, for any sizes, and the reuse of chunks. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Connection } from '../../../../src/base/platform/platform.js';
 import { writeHeader } from '../../../../src/base/resp/in-buffer-numbers.js';
@@ -128,8 +128,8 @@ describe('numbers', () => {
     Number.MIN_SAFE_INTEGER,
   ])('the number %d has its decimal digits', (value) => expect(header(value)).toBe(`:${value}\r\n`));
 
-  test('numbers of any size have their decimal digits', () => {
-    fc.assert(
+  test('numbers of any size have their decimal digits', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeInteger(), (value) => {
         expect(header(value)).toBe(`:${value}\r\n`);
       }),
@@ -138,14 +138,14 @@ describe('numbers', () => {
 });
 
 describe('output of any size', () => {
-  test('output of any size is written in order across chunks', () => {
+  test('output of any size is written in order across chunks', async () => {
     const lengths = fc.oneof(
       fc.integer({ min: 0, max: 100 }),
       fc.integer({ min: 7000, max: 9000 }),
       fc.integer({ min: CHUNK_BYTES - 40, max: CHUNK_BYTES + 40 }),
     );
     const kinds = fc.constantFrom('bulk', 'bulkBuffer', 'simple', 'raw', 'integer', 'ok', 'verbatim');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(kinds, lengths), { maxLength: 30 }), (writes) => {
         const buffer = new OutputBuffer(pool);
         buffer.protocol = 3;

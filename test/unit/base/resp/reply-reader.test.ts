@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { ReplyReader, type WireReply } from '../../../../src/base/resp/reply-reader.js';
 
@@ -152,8 +152,8 @@ describe('types', () => {
 });
 
 describe('chunks', () => {
-  test('encoded replies are read for every division into chunks', () => {
-    fc.assert(
+  test('encoded replies are read for every division into chunks', async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyReply, { maxLength: 5 }),
         fc.array(fc.nat(2000), { maxLength: 6 }),
@@ -218,12 +218,12 @@ describe('bad input', () => {
     expect(read('+a\r\n+b\r\n?').replies).toHaveLength(2);
   });
 
-  test('random bytes never make the reader throw', () => {
+  test('random bytes never make the reader throw', async () => {
     const piece = fc.oneof(
       fc.constantFrom('*', '$', '%', '|', '=', '>', '~', '!', '\r\n', '\r', '1', '-1', '3', '#t\r\n', 'abc'),
       fc.string({ unit: 'binary-ascii', maxLength: 4 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(piece, { maxLength: 30 }),
         fc.array(fc.nat(60), { maxLength: 5 }),

@@ -1,6 +1,6 @@
 /** The request decoder gives the same commands for every division into chunks, and never throws. */
 import { constants } from 'node:buffer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Decoded, RequestDecoder } from '../../../../src/base/resp/request-decoder.js';
 import { Request } from '../../../../src/base/resp/request.js';
@@ -130,7 +130,7 @@ describe('arrays of bulk strings', () => {
 });
 
 describe('commands as ranges of bytes', () => {
-  test('are the same when they are checked step by step, for any input in any pieces', () => {
+  test('are the same when they are checked step by step, for any input in any pieces', async () => {
     const word = fc.oneof(
       fc.string({ maxLength: 12 }),
       fc.nat(9000).map((length) => 'v'.repeat(length)),
@@ -140,7 +140,7 @@ describe('commands as ranges of bytes', () => {
       .array(fc.constantFrom('*', '$', '0', '1', '2', '12', '-', ':', '\r\n', '\r', 'ab'), { maxLength: 12 })
       .map((pieces) => pieces.join(''));
     const input = fc.array(fc.oneof({ weight: 4, arbitrary: command }, noise), { maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(input, fc.array(fc.nat(20_000), { maxLength: 4 }), (parts, places) => {
         const bytes = parts.join('');
         const cuts = places.map((place) => place % (bytes.length + 1)).sort((a, b) => a - b);
@@ -367,8 +367,8 @@ describe('random input', () => {
   const cutsIn = (length: number, at: readonly number[]): number[] =>
     at.map((fraction) => Math.floor(fraction * length)).sort((a, b) => a - b);
 
-  test('valid commands are the same for any chunks', () => {
-    fc.assert(
+  test('valid commands are the same for any chunks', async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 8 }), fractions, (commands, at) => {
         const bytes = commands.map(encode).join('');
         const outcome = decode(bytes, cutsIn(bytes.length, at));
@@ -380,7 +380,7 @@ describe('random input', () => {
     );
   });
 
-  test('random bytes give commands, a wait or an error, but never an exception, and the same for any chunks', () => {
+  test('random bytes give commands, a wait or an error, but never an exception, and the same for any chunks', async () => {
     const fragment = fc.oneof(
       fc.string({ unit: anyByte, maxLength: 60 }),
       fc.constantFrom(
@@ -401,7 +401,7 @@ describe('random input', () => {
       ),
       command.map(encode),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fragment, { maxLength: 12 }), fractions, (fragments, at) => {
         const bytes = fragments.join('');
         expect(decode(bytes, cutsIn(bytes.length, at))).toEqual(decode(bytes));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PayloadFraming, type PayloadFrame } from '../../../../src/base/resp/snapshot-framing.js';
 
@@ -36,8 +36,8 @@ const anyPayload = fc.string({
 });
 
 describe('a payload of known length', () => {
-  it('is separated from the stream after it, for pieces of any length', () => {
-    fc.assert(
+  it('is separated from the stream after it, for pieces of any length', async () => {
+    await fc.assert(
       fc.property(anyPayload, anyPayload, anyCuts, (payload, stream, cuts) => {
         const outcome = receive(`\n\n$${payload.length}\r\n${payload}${stream}`, cuts);
         expect(outcome.frames).toEqual([{ kind: 'length', bytes: payload.length }]);
@@ -53,8 +53,8 @@ describe('a payload of known length', () => {
 });
 
 describe('a payload with an end mark', () => {
-  it('is received without the mark, for pieces of any length', () => {
-    fc.assert(
+  it('is received without the mark, for pieces of any length', async () => {
+    await fc.assert(
       fc.property(anyPayload, anyCuts, (payload, cuts) => {
         const outcome = receive(`\n$EOF:${MARK}\r\n${payload}${MARK}`, cuts);
         expect(outcome.frames).toEqual([{ kind: 'mark', mark: MARK }]);
@@ -91,8 +91,8 @@ describe('an invalid payload', () => {
     expect(receive('x'.repeat(5000)).error).not.toBeNull();
   });
 
-  it('never ends with both an error and a complete payload', () => {
-    fc.assert(
+  it('never ends with both an error and a complete payload', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2000 }), anyCuts, (bytes, cuts) => {
         const outcome = receive(Buffer.from(bytes).latin1Slice(), cuts);
         expect(outcome.error === null || outcome.rest === null).toBe(true);

@@ -1,5 +1,5 @@
 /** The kernels give the results of the general code, as WebAssembly and as JavaScript. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   COMPRESSED,
@@ -125,7 +125,7 @@ describe.each<[string, Kernels, Buffer]>([
       (count) => run.packNode(count, 0, 500, 10_000),
       (end, count) => run.encodeNode(STAGE, end, run.naturalAt(0, count), 1, 500),
     ],
-  ])('the listpack of %s is the same after packing and encoding', (_type, elements, pack, encode) => {
+  ])('the listpack of %s is the same after packing and encoding', async (_type, elements, pack, encode) => {
     const property = fc.property(elements, (given) => {
       const listpack = listpackOf(given);
       expect(run.listElements(STAGE, stage(listpack))).toBe(given.length);
@@ -134,7 +134,7 @@ describe.each<[string, Kernels, Buffer]>([
       const sizeBytes = encode(stage(copyOf(PACKED, length)), given.length);
       expect(copyOf(LISTPACK, sizeBytes).latin1Slice()).toBe(listpack.latin1Slice());
     });
-    fc.assert(property, { seed: 1, numRuns: 150 });
+    await fc.assert(property, { seed: 1, numRuns: 150 });
   });
 
   it.each([0, 1])(
@@ -217,7 +217,7 @@ it.each<[ValueTypeCode, fc.Arbitrary<(string | number)[]>]>([
   [ValueTypeCode.SortedSetListpack, scored],
 ])(
   'a listpack of type %i that is loaded in one call, also a damaged one, gives the value of the general code',
-  (type, elements) => {
+  async (type, elements) => {
     const limits = {
       ...DEFAULT_ENCODING_LIMITS,
       hashMaxListpackValue: 255,
@@ -250,7 +250,7 @@ it.each<[ValueTypeCode, fc.Arbitrary<(string | number)[]>]>([
         expect(contentOf(whole)).toEqual(contentOf(value));
       },
     );
-    fc.assert(property, { seed: 1, numRuns: 400 });
+    await fc.assert(property, { seed: 1, numRuns: 400 });
     expect(loaded).toBeGreaterThan(100);
   },
 );

@@ -1,5 +1,5 @@
 /** A database behaves like a Map, whatever records move, grow, expire or disappear. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Database } from '../../../../src/data/keyspace/database.js';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/data/keyspace/encoding-limits.js';
@@ -31,7 +31,7 @@ const values = fc.oneof(
   fc.integer({ min: 8190, max: 8194 }).map((length) => 'v'.repeat(length)),
 );
 
-test('a database holds what was stored last, and frozen values what they had, after any changes', () => {
+test('a database holds what was stored last, and frozen values what they had, after any changes', async () => {
   const operation = fc.record({
     kind: fc.constantFrom('set', 'splice', 'splice', 'expiry', 'remove', 'rename', 'copy', 'freeze', 'thaw'),
     key: keys,
@@ -41,7 +41,7 @@ test('a database holds what was stored last, and frozen values what they had, af
     removed: fc.nat(),
     expiresAtMs: fc.option(fc.integer({ min: 1, max: 2 ** 45 }), { freq: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 300, size: 'max' }), (operations) => {
       const database = newDatabase(7);
       const model = new Map<string, Expected>();

@@ -1,5 +1,5 @@
 /** The index of keys by slot always has the keys of the database, the newest first. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Keyspace } from '../../../../src/data/keyspace/keyspace.js';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
@@ -26,7 +26,7 @@ function expectSameAs(keyspace: Keyspace, model: ReadonlySet<string>): void {
   }
 }
 
-test('the index behaves as a list per slot for any additions, replacements, deletions, flushes and expiries', () => {
+test('the index behaves as a list per slot for any additions, replacements, deletions, flushes and expiries', async () => {
   const operation = fc.record({
     kind: fc.constantFrom('set', 'set', 'set', 'delete', 'delete', 'expire', 'flush', 'install'),
     // Some slots get many keys, and many slots get few.
@@ -36,7 +36,7 @@ test('the index behaves as a list per slot for any additions, replacements, dele
       fc.string({ maxLength: 4 }),
     ),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 400, size: 'max' }), (operations) => {
       const keyspace = slottedKeyspace();
       const [database] = keyspace.databases;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/data/keyspace/encoding-limits.js';
 import { DetachedValue, TypeCode } from '../../../../src/data/keyspace/value.js';
@@ -48,7 +48,7 @@ function filled(count: number): Texts {
 }
 
 describe('ByteDictionary', () => {
-  it('behaves as a Map, and its views never change', () => {
+  it('behaves as a Map, and its views never change', async () => {
     const operation = fc.record({
       kind: fc.constantFrom('set', 'set', 'set', 'remove', 'get', 'freeze'),
       key: fc
@@ -56,7 +56,7 @@ describe('ByteDictionary', () => {
         .filter((key) => !/[^\0-\xff]/.test(key)),
       length: fc.oneof(fc.nat(40), fc.constantFrom(3000, 9000, 70_000)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 1500, size: 'max' }), (operations) => {
         const texts = new Texts();
         const model = new Map<string, string>();
@@ -98,32 +98,36 @@ describe('ByteDictionary', () => {
     expect(texts.bytes.sizeBytes).toBeLessThan(fullBytes / 10);
   });
 
-  it('returns every entry that exists during a whole scan, for any changes between the calls', () => {
-    fc.assert(
-      fc.property(fc.infiniteStream(fc.nat(1000)), fc.integer({ min: 1, max: 50 }), (numbers, step) => {
-        const next = (): number => numbers.next().value ?? 0;
-        const texts = filled(300);
-        const staying = new Set(texts.contents().keys());
-        const seen = new Set<string>();
-        let added = 300;
-        let cursor = 0;
-        do {
-          // As HSCAN does.
-          const end = cursor === 0 ? texts.bytes.size : Math.min(cursor, texts.bytes.size);
-          cursor = Math.max(0, end - step);
-          for (let at = cursor; at < end; at++) seen.add(texts.bytes.entries.key(texts.bytes.at(at)));
-          for (let changes = next() % 60; changes > 0; changes--) {
-            if (next() % 3 === 0) {
-              texts.set(`key:${added++}`, '');
-            } else if (texts.bytes.size > 0) {
-              const victim = texts.bytes.entries.key(texts.bytes.at(next() % texts.bytes.size));
-              texts.remove(victim);
-              staying.delete(victim);
+  it('returns every entry that exists during a whole scan, for any changes between the calls', async () => {
+    await fc.assert(
+      fc.property(
+        fc.iterator(fc.nat(1000), { minLength: Infinity }),
+        fc.integer({ min: 1, max: 50 }),
+        (numbers, step) => {
+          const next = (): number => numbers.next().value ?? 0;
+          const texts = filled(300);
+          const staying = new Set(texts.contents().keys());
+          const seen = new Set<string>();
+          let added = 300;
+          let cursor = 0;
+          do {
+            // As HSCAN does.
+            const end = cursor === 0 ? texts.bytes.size : Math.min(cursor, texts.bytes.size);
+            cursor = Math.max(0, end - step);
+            for (let at = cursor; at < end; at++) seen.add(texts.bytes.entries.key(texts.bytes.at(at)));
+            for (let changes = next() % 60; changes > 0; changes--) {
+              if (next() % 3 === 0) {
+                texts.set(`key:${added++}`, '');
+              } else if (texts.bytes.size > 0) {
+                const victim = texts.bytes.entries.key(texts.bytes.at(next() % texts.bytes.size));
+                texts.remove(victim);
+                staying.delete(victim);
+              }
             }
-          }
-        } while (cursor !== 0);
-        for (const key of staying) expect(seen).toContain(key);
-      }),
+          } while (cursor !== 0);
+          for (const key of staying) expect(seen).toContain(key);
+        },
+      ),
       { numRuns: 50 },
     );
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   DEFAULT_ENCODING_LIMITS,
@@ -74,9 +74,9 @@ describe('the handle of a hash', () => {
     ),
   });
 
-  it('behaves as a Map in both forms, and its frozen values never change', () => {
+  it('behaves as a Map in both forms, and its frozen values never change', async () => {
     const operations = fc.array(operation, { maxLength: 500, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(0, 10, 512),
         fc.constantFrom(64, 10_000),

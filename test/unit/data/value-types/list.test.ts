@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/data/keyspace/encoding-limits.js';
 import { DetachedValue, TypeCode, type Value } from '../../../../src/data/keyspace/value.js';
@@ -86,9 +86,9 @@ function apply(list: List, model: string[], { kind, element, atHead, place, time
 }
 
 describe('a list', () => {
-  it('behaves as an array in both forms, and its frozen values and copies never change', () => {
+  it('behaves as an array in both forms, and its frozen values and copies never change', async () => {
     const forms = new Set<boolean>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 40, size: 'max' }), (operations) => {
         const list = listOf([]);
         const { value } = list;

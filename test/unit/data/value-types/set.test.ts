@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/data/keyspace/encoding-limits.js';
 import { DetachedValue, TypeCode, type Value } from '../../../../src/data/keyspace/value.js';
@@ -34,7 +34,7 @@ const EDGES = [15n, 31n, 53n, 63n]
   .map(String);
 
 describe('a set', () => {
-  it('behaves as a Set in every form, and its frozen values and copies never change', () => {
+  it('behaves as a Set in every form, and its frozen values and copies never change', async () => {
     const operation = fc.record({
       kind: fc.constantFrom('add', 'add', 'remove', 'freeze', 'copy'),
       members: fc.oneof(
@@ -46,7 +46,7 @@ describe('a set', () => {
       ),
     });
     const forms = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 12 }), (operations) => {
         const set = setOf([]);
         const model = new Set<string>();
@@ -70,8 +70,8 @@ describe('a set', () => {
     expect(forms.size).toBe(4);
   });
 
-  it('has integers in ascending order, and other members in the order of insertion', () => {
-    fc.assert(
+  it('has integers in ascending order, and other members in the order of insertion', async () => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray(EDGES), (members) => {
         const sorted = EDGES.filter((edge) => members.includes(edge));
         expect(contentsOf(setOf(members).value)).toEqual(sorted);

@@ -1,5 +1,5 @@
 /** The handle of sorted sets against a sorted array, in both forms. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/data/keyspace/encoding-limits.js';
 import { DetachedValue, TypeCode, type Value } from '../../../../src/data/keyspace/value.js';
@@ -70,8 +70,8 @@ const step = fc.oneof(
 );
 
 describe('A sorted set', () => {
-  it('equals a sorted array after any changes, and its copies and frozen values never change', () => {
-    fc.assert(
+  it('equals a sorted array after any changes, and its copies and frozen values never change', async () => {
+    await fc.assert(
       fc.property(
         fc.array(step, { maxLength: 30, size: 'max' }),
         fc.constantFrom(0, 70, 300),

@@ -1,5 +1,5 @@
 /** The ids, the handle and the pending entries of streams against simple models. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/data/keyspace/encoding-limits.js';
 import { DetachedValue, TypeCode, type Value } from '../../../../src/data/keyspace/value.js';
@@ -58,8 +58,8 @@ describe('a stream id', () => {
   );
   const wide = fc.tuple(part, part).map(([ms, sequence]) => (ms << 64n) | sequence);
 
-  it('is read, written, compared and stepped with all 128 bits', () => {
-    fc.assert(
+  it('is read, written, compared and stepped with all 128 bits', async () => {
+    await fc.assert(
       fc.property(wide, wide, fc.constantFrom(1 as const, -1 as const), (first, second, by) => {
         const text = Buffer.from(textOf(first));
         const id = new StreamId();
@@ -103,8 +103,8 @@ describe('the entries of a stream', () => {
     fc.constant({ freeze: true }),
   );
 
-  it('equal a list, and frozen and copied streams keep their content', () => {
-    fc.assert(
+  it('equal a list, and frozen and copied streams keep their content', async () => {
+    await fc.assert(
       fc.property(
         fc.array(step, { maxLength: 20, size: 'max' }),
         fc.constantFrom(0, 1, 7, 100),
@@ -197,8 +197,8 @@ describe('the pending entries of a group', () => {
     return rows.join();
   }
 
-  it('equal a map by id, by consumer and by time', () => {
-    fc.assert(
+  it('equal a map by id, by consumer and by time', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 14, size: 'max' }), (steps) => {
         const stream = emptyStream();
         stream.openProducers();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { STAGE } from '../../../../src/data/kernels/code/areas.js';
 import * as portable from '../../../../src/data/kernels/code/entry.js';
@@ -61,20 +61,25 @@ it.each([0, 1])('BITPOS and BITCOUNT find a single %i anywhere in a long string'
 });
 
 describe('BITOP', () => {
-  it.each(Object.keys(OPERATIONS))('%s combines strings of different lengths byte by byte', (operation) => {
-    const client = new TestServer().connect();
-    const count = operation === 'NOT' ? { minLength: 1, maxLength: 1 } : { minLength: 2, maxLength: 4 };
-    const property = fc.property(fc.array(length, count), (lengths) => {
-      const sources = lengths.map(noise);
-      sources.forEach((bytes, i) => client.call('SET', String(i), bytes.latin1Slice()));
-      const expected = Buffer.alloc(Math.max(...lengths));
-      for (let at = 0; at < expected.length; at++)
-        expected[at] = OPERATIONS[operation](sources.map((bytes) => bytes.at(at) ?? 0));
-      expect(client.call('BITOP', operation, '0', ...sources.map((_, i) => String(i)))).toBe(expected.length);
-      expect(client.call('GET', '0') ?? '').toBe(expected.latin1Slice());
-    });
-    fc.assert(property, { seed: 44, numRuns: 12 });
-  });
+  it.each(Object.keys(OPERATIONS))(
+    '%s combines strings of different lengths byte by byte',
+    async (operation) => {
+      const client = new TestServer().connect();
+      const count = operation === 'NOT' ? { minLength: 1, maxLength: 1 } : { minLength: 2, maxLength: 4 };
+      const property = fc.property(fc.array(length, count), (lengths) => {
+        const sources = lengths.map(noise);
+        sources.forEach((bytes, i) => client.call('SET', String(i), bytes.latin1Slice()));
+        const expected = Buffer.alloc(Math.max(...lengths));
+        for (let at = 0; at < expected.length; at++)
+          expected[at] = OPERATIONS[operation](sources.map((bytes) => bytes.at(at) ?? 0));
+        expect(client.call('BITOP', operation, '0', ...sources.map((_, i) => String(i)))).toBe(
+          expected.length,
+        );
+        expect(client.call('GET', '0') ?? '').toBe(expected.latin1Slice());
+      });
+      await fc.assert(property, { seed: 44, numRuns: 12 });
+    },
+  );
 
   it('propagates the result of the operations that only Redis 8 has', () => {
     const host = new TestServer();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   addLongDoubles,
@@ -21,7 +21,7 @@ function exactSum(a: string, b: string): string {
 }
 
 describe('the sum of plain decimals', () => {
-  it('is that of long doubles', () => {
+  it('is that of long doubles', async () => {
     const digits = (most: number): fc.Arbitrary<string> =>
       fc.string({ unit: fc.constantFrom(...'0000999912345678'), minLength: 1, maxLength: most, size: 'max' });
     const whole = fc.oneof(
@@ -40,7 +40,7 @@ describe('the sum of plain decimals', () => {
       .tuple(fc.constantFrom('', '-'), whole, fraction)
       .map(([sign, a, b]) => `${sign}${a}.${b}`);
     let computed = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(decimal, decimal, (a, b) => {
         const sum = quickSum(a, b);
         if (sum !== null) computed++;

@@ -1,5 +1,5 @@
 /** Commands have the same effects whichever form a value has, and whoever observes its key. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeRequest } from '../../../support/resp.js';
 import { TestServer } from '../../../support/test-server.js';
@@ -101,8 +101,8 @@ function unordered(words: readonly string[], reply: unknown): unknown {
   return ['HGETALL', 'SMEMBERS'].includes(words[0]) && Array.isArray(reply) ? reply.toSorted() : reply;
 }
 
-test('commands have the same replies and propagated forms under any limits, with and without notifications', () => {
-  fc.assert(
+test('commands have the same replies and propagated forms under any limits, with and without notifications', async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 120, size: 'max' }), (commands) => {
       const servers = [new TestServer(), new TestServer({ ...LIMITS, 'notify-keyspace-events': 'KEA' })];
       const clients = servers.map((server) => server.connect());

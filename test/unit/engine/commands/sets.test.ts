@@ -1,5 +1,5 @@
 /** Set commands with more members than the differential tests use. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { TestServer, type TestClient } from '../../../support/test-server.js';
 
@@ -19,11 +19,11 @@ function fill(key: string, members: readonly string[]): void {
   if (members.length > 0) client.call('sadd', key, ...members);
 }
 
-test('operations give the results of a model for all combinations of forms', () => {
+test('operations give the results of a model for all combinations of forms', async () => {
   const members = fc
     .tuple(fc.constantFrom('', '', 'm'), fc.constantFrom(0, 3, 100, 700), fc.integer({ min: 1, max: 3 }))
     .map(([prefix, count, step]) => Array.from({ length: count }, (_, i) => `${prefix}${i * step}`));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(members, { minLength: 1, maxLength: 4 }), (sets) => {
       const keys = sets.map((_, i) => `set${i}`);
       sets.forEach((set, i) => fill(keys[i], set));

@@ -1,5 +1,5 @@
 /** Random MIGRATEs of counters that clients increment meanwhile, over a network that fails at random. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { GateRank, type Gate } from '../../../../src/engine/server/dispatch/command-gates.js';
 import {
@@ -16,7 +16,7 @@ type Kind = 'move' | 'increment' | 'cut' | 'freeze' | 'wait';
  * As in a migrating slot, a writer whose key was moved writes to the target instead. Every acknowledged increment counts. A
  * MIGRATE that timed out may have left a RESTORE in the target's socket, which must not replace a newer value.
  */
-test('counters lose no acknowledged increment while they are moved over a network that fails', () => {
+test('counters lose no acknowledged increment while they are moved over a network that fails', async () => {
   const anyEvent = fc.record({
     kind: fc.constantFrom<Kind[]>(
       'move',
@@ -31,7 +31,7 @@ test('counters lose no acknowledged increment while they are moved over a networ
     key: fc.nat(5).map((n) => `counter:${n}`),
     ms: fc.nat(60),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyEvent, { maxLength: 60, size: 'max' }), fc.nat(), (events, seed) => {
       const run = new CounterRun(seed);
       for (const { kind, key, ms } of events) run.step(kind, key, ms);

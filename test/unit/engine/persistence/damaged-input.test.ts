@@ -2,7 +2,7 @@
  * Damaged snapshots, logs and RESTORE payloads. For any bytes the result is a dataset or one clear error. The code
  * throws no unexpected error, does not hang, and does not allocate memory for content that is only announced.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../../../src/data/keyspace/keyspace.js';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/data/keyspace/encoding-limits.js';
@@ -133,8 +133,8 @@ describe('a damaged snapshot', () => {
     expect(outcomeOf(whole, true)).toBe('loaded');
   });
 
-  it('a damaged snapshot is refused while its checksum is verified', () => {
-    fc.assert(
+  it('a damaged snapshot is refused while its checksum is verified', async () => {
+    await fc.assert(
       fc.property(damages, (list) => {
         const bytes = damaged(whole, list);
         // Bytes after the end of a snapshot are ignored.
@@ -149,8 +149,8 @@ describe('a damaged snapshot', () => {
     );
   });
 
-  it('a damaged snapshot is loaded or refused when its checksum is ignored', () => {
-    fc.assert(
+  it('a damaged snapshot is loaded or refused when its checksum is ignored', async () => {
+    await fc.assert(
       fc.property(damages, (list) => {
         outcomeOf(damaged(whole, list), false);
       }),
@@ -178,8 +178,8 @@ describe('a damaged payload', () => {
     ...HISTORIC_PAYLOADS.map((hex) => Buffer.from(hex, 'hex')),
   ];
 
-  it('RESTORE refuses a damaged payload or creates a usable value', () => {
-    fc.assert(
+  it('RESTORE refuses a damaged payload or creates a usable value', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...payloads), damages, (payload, list) => {
         // The checksum is corrected, so that the decoders read the payload.
         const bytes = signed(damaged(payload.subarray(0, -8), list));
@@ -203,8 +203,8 @@ describe('a damaged log', () => {
   server.rewrite();
   const whole = Buffer.from(server.file('2.base.aof'), 'latin1').subarray(0, 6000);
 
-  it('a start from a damaged log fails with a reason or loads the undamaged part', () => {
-    fc.assert(
+  it('a start from a damaged log fails with a reason or loads the undamaged part', async () => {
+    await fc.assert(
       fc.property(damages, (list) => {
         const world = new VirtualWorld({ seed: 1 });
         const next = new LoggedServer(world, { 'propagation-error-behavior': 'ignore' });
@@ -232,8 +232,8 @@ describe('a damaged log of several files', () => {
     server.disk.text(`${LOG_DIRECTORY}/${name}`) ?? '',
   ]);
 
-  it.each(names)('with a damaged %s the start fails with a reason or loads the log', (broken) => {
-    fc.assert(
+  it.each(names)('with a damaged %s the start fails with a reason or loads the log', async (broken) => {
+    await fc.assert(
       fc.property(damages, (list) => {
         const next = new LoggedServer(new VirtualWorld({ seed: 1 }), {
           'propagation-error-behavior': 'ignore',

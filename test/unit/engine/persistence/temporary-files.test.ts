@@ -2,7 +2,7 @@
  * Saves and rewrites that are aborted and begun again on a slow disk. The virtual disk fails a test when a file has two
  * writers.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { removeTemporaryFilesAtStart } from '../../../../src/instance/launch/temporary-files.js';
 import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
@@ -33,9 +33,9 @@ const STEPS = [
 ];
 
 describe('a server whose saves and rewrites interrupt each other', () => {
-  it('restores its dataset from the log and from the snapshot, and leaves no temporary file', () => {
+  it('restores its dataset from the log and from the snapshot, and leaves no temporary file', async () => {
     const steps = fc.array(fc.tuple(fc.constantFrom(...STEPS), fc.nat(25)), { minLength: 3, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), steps, (seed, drawn) => {
         const world = slowWorld(seed);
         const server = LoggedServer.started(world, { 'rdb-key-save-delay': '1000' });

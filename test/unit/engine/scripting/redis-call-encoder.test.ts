@@ -1,5 +1,5 @@
 /** The request of a script's call does not depend on the calls before it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeCommand } from '../../../../src/base/resp/command-writer.js';
 import { UNSHARED_BUFFERS } from '../../../../src/base/resp/shared-buffer.js';
@@ -31,7 +31,7 @@ function check(encoder: RedisCallEncoder, values: (string | number)[], site = 0)
   expect(named?.name ?? 'unknown').toBe(words[0]);
 }
 
-test('each of a sequence of calls is canonical RESP', () => {
+test('each of a sequence of calls is canonical RESP', async () => {
   const texts = [0, 1, 9, 10, 100, 900].flatMap((length) => ['1'.repeat(length), '\xff'.repeat(length)]);
   const word = fc.constantFrom<(string | number)[]>(
     0,
@@ -50,7 +50,7 @@ test('each of a sequence of calls is canonical RESP', () => {
   );
   const encoder = newEncoder();
   const byCount = newEncoder();
-  for (const [name, args] of fc.sample(call, { seed: 1, numRuns: 5000 })) {
+  for (const [name, args] of await fc.sample(call, { seed: 1, numRuns: 5000 })) {
     check(encoder, [name, ...args]);
     check(byCount, [name, ...args], args.length);
   }

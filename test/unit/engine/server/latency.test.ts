@@ -1,12 +1,12 @@
 /** Latency histograms and the latency monitor. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LatencyHistogram } from '../../../../src/engine/server/statistics/latency-histogram.js';
 import { LatencyMonitor } from '../../../../src/engine/server/statistics/latency-monitor.js';
 
 describe('a histogram', () => {
-  test('a percentile is at most 1/64 above the exact value', () => {
-    fc.assert(
+  test('a percentile is at most 1/64 above the exact value', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 900_000_000 }), { minLength: 1, maxLength: 200 }),
         fc.double({ min: 0, max: 100, noNaN: true }),

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { SlotOwners } from '../../../../src/proxy/cluster/map/slot-owners.js';
 import { SEED } from '../../../support/fixed-seeds.js';
 
 const SLOTS = 400;
 
-it('the table of blocks gives the same owners as a list of all slots', () => {
+it('the table of blocks gives the same owners as a list of all slots', async () => {
   const slot = fc.nat(SLOTS - 1);
   const claims = fc.array(fc.tuple(slot, slot, fc.constantFrom('a', 'b', 'c')));
   const property = fc.property(claims, (all) => {
@@ -20,5 +20,5 @@ it('the table of blocks gives the same owners as a list of all slots', () => {
       expect(plain.map((_, each) => owners.of(each))).toEqual(plain);
     }
   });
-  fc.assert(property, { seed: SEED });
+  await fc.assert(property, { seed: SEED });
 });

@@ -1,5 +1,5 @@
 /** The edits between a section of the log and the stream. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Backlog } from '../../../../src/replication/backlog.js';
 import { applyEdits, EditWriter } from '../../../../src/replication/disk-backlog/aof-to-replication-edits.js';
@@ -25,7 +25,7 @@ function roundTrip(log: Buffer, stream: Buffer): { edits: string[]; rebuilt: Buf
   return { edits, rebuilt };
 }
 
-test('any stream without messages is rebuilt from any log', () => {
+test('any stream without messages is rebuilt from any log', async () => {
   const commands = [
     'ping',
     'MULTI',
@@ -41,7 +41,7 @@ test('any stream without messages is rebuilt from any log', () => {
     Buffer.from('#TS:1\r\n'),
     Buffer.from('\n'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(item, fc.constantFrom('log', 'stream', 'both', 'both'))), (items) => {
       const without = (side: string) =>
         Buffer.concat(items.filter((each) => each[1] !== side).map(([bytes]) => bytes));

@@ -1,5 +1,5 @@
 /** The replica's link over a network that fails, and with masters that send invalid data. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PORT, ReplicationWorld, type ReplicatedServer } from '../../../support/replication-world.js';
 import { fullResync, REPLID, ScriptedMaster } from '../../../support/scripted-master.js';
@@ -19,8 +19,8 @@ function replicaWithData(world: ReplicationWorld, load: string): ReplicatedServe
 }
 
 describe('a replica whose network fails', () => {
-  it('has the dataset of its master again after the connection was cut at any point', () => {
-    fc.assert(
+  it('has the dataset of its master again after the connection was cut at any point', async () => {
+    await fc.assert(
       fc.property(
         fc.integer(),
         fc.array(fc.record({ afterMs: fc.nat(40), cuts: fc.boolean(), burst: fc.nat(20) }), {
@@ -187,8 +187,8 @@ describe('a replica whose full resynchronisation with a new master is incomplete
 });
 
 describe('a replica whose master sends a damaged snapshot', () => {
-  it.each(['disabled', 'swapdb'])('keeps the old dataset (%s)', (load) => {
-    fc.assert(
+  it.each(['disabled', 'swapdb'])('keeps the old dataset (%s)', async (load) => {
+    await fc.assert(
       fc.property(fc.nat(), fc.integer({ min: 1, max: 255 }), (place, change) => {
         const world = new ReplicationWorld();
         const payload = somePayload(world);
@@ -232,8 +232,8 @@ describe('a replica whose master sends invalid data', () => {
     expect(replica.call('SET', 'still', 'alive')).toBe('OK');
   });
 
-  it('continues to work after any bytes in the handshake, in the payload and in the stream', () => {
-    fc.assert(
+  it('continues to work after any bytes in the handshake, in the payload and in the stream', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), fc.constantFrom(0, 1, 2), (bytes, stage) => {
         const world = new ReplicationWorld();
         const garbage = Buffer.from(bytes);

@@ -1,5 +1,5 @@
 /** The sentinel lines of a configuration file: reading and rewriting. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { optionOfLine } from '../../../../src/base/config/config-writer.js';
 import { ConfigFileError, type ConfigLine } from '../../../../src/base/config/errors.js';
@@ -241,13 +241,13 @@ describe('a rewritten file', () => {
     ]);
   });
 
-  it('a written file reads back to the same values with any names and passwords, and a second rewrite changes nothing', () => {
+  it('a written file reads back to the same values with any names and passwords, and a second rewrite changes nothing', async () => {
     const word = fc.string({
       unit: fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code)),
       minLength: 1,
       maxLength: 12,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(word, word, word, word, (name, password, user, renamed) => {
         const configuration = read('sentinel monitor m 127.0.0.1 6379 2');
         const [master] = configuration.masters;

@@ -1,5 +1,5 @@
 /** The failure of one host should not affect a master together with its replicas. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   affinityOf,
@@ -46,9 +46,9 @@ describe('swapping', () => {
     expect(improveAntiAffinity(cluster('a1', 'a2>a1'), () => 0)).toBe(10_000);
   });
 
-  test('swapping never lowers the quality, and no master gains or loses a replica', () => {
+  test('swapping never lowers the quality, and no master gains or loses a replica', async () => {
     const host = fc.constantFrom('a', 'b', 'c');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(host, { minLength: 6, maxLength: 9 }), fc.integer({ min: 1 }), (hosts, seed) => {
         const words = hosts.map((name, index) => `${name}${index}`);
         const masters = words.slice(0, 3);

@@ -1,5 +1,5 @@
 /** The slots that `reshard` and `rebalance` move, as planned by redis-cli. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { planRebalance } from '../../../../../src/apps/vedette-cli/cluster/plan/rebalance-plan.js';
 import { planReshard } from '../../../../../src/apps/vedette-cli/cluster/plan/reshard-plan.js';
@@ -35,8 +35,8 @@ describe('resharding', () => {
     );
   });
 
-  test('the plan has no slot twice, no more slots than requested, and only slots of its source', () => {
-    fc.assert(
+  test('the plan has no slot twice, no more slots than requested, and only slots of its source', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: 2000 }), { minLength: 1, maxLength: 8 }),
         fc.integer({ min: 1, max: SLOT_COUNT }),
@@ -121,8 +121,8 @@ describe('rebalancing', () => {
     expect(plan(masters)?.sort()).toEqual(expected === null ? undefined : [...expected].sort());
   });
 
-  test('each master gets its share, up to one slot per master for rounding', () => {
-    fc.assert(
+  test('each master gets its share, up to one slot per master for rounding', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 3000 }), { minLength: 2, maxLength: 6 }), (parts) => {
         const used = parts.reduce((sum, part) => sum + part, 0);
         const counts = [...parts.slice(0, -1), parts.at(-1)! + SLOT_COUNT - used];

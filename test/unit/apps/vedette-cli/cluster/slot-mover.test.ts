@@ -2,7 +2,7 @@
  * Moves slots between simulated nodes, with random orders of events and failures at any command. No key is lost or
  * duplicated, the steps keep their order, and the reported open slots are correct.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ReplyError, type Reply } from '../../../../../src/client/reply.js';
 import { NodeReplyError } from '../../../../../src/apps/vedette-cli/cluster/errors.js';
@@ -192,7 +192,7 @@ const anySeed = fc.integer({ min: 1 });
 describe('moving slots', () => {
   test('every key arrives at the target and every slot is closed, for any timing', async () => {
     await fc.assert(
-      fc.asyncProperty(anySeed, fc.integer({ min: 0, max: 20 }), async (seed, keysPerSlot) => {
+      fc.property(anySeed, fc.integer({ min: 0, max: 20 }), async (seed, keysPerSlot) => {
         const { world, target, moves, mover } = build(seed, keysPerSlot);
         const before = allKeys(world);
         await mover.move(moves, SILENT);
@@ -207,7 +207,7 @@ describe('moving slots', () => {
 
   test('the slot is opened at the target first, and the target, the source and then the others learn the new owner', async () => {
     await fc.assert(
-      fc.asyncProperty(anySeed, async (seed) => {
+      fc.property(anySeed, async (seed) => {
         const { world, moves, mover } = build(seed, 7);
         await mover.move(moves, SILENT);
         for (const { slot, source } of moves) {
@@ -230,7 +230,7 @@ describe('moving slots', () => {
 
   test('a failure at any command loses no key, and the open slots are reported', async () => {
     await fc.assert(
-      fc.asyncProperty(anySeed, fc.integer({ min: 1, max: 60 }), async (seed, failAt) => {
+      fc.property(anySeed, fc.integer({ min: 1, max: 60 }), async (seed, failAt) => {
         const { world, moves, mover } = build(seed, 7);
         const before = allKeys(world);
         world.failAt = failAt;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   isNearlyEven,
@@ -30,7 +30,7 @@ function limitsOf(shards: readonly { name: string }[], limitBytes: number) {
   return new Map(shards.map(({ name }) => [name, { limitBytes }]));
 }
 
-test('planning anew after each batch ends with equal shares, and moves no more than the first plan', () => {
+test('planning anew after each batch ends with equal shares, and moves no more than the first plan', async () => {
   const borders = fc.array(fc.nat(SLOT_COUNT), { maxLength: 7 }).map((all) => all.sort((a, b) => a - b));
   const converges = fc.property(borders, fc.nat(), (ends, choice) => {
     const remaining = 1 + (choice % (ends.length + 1));
@@ -46,7 +46,7 @@ test('planning anew after each batch ends with equal shares, and moves no more t
     for (const { isDraining, slotBytes } of shards)
       expect(Math.abs(slotBytes.size - (isDraining ? 0 : SLOT_COUNT / remaining))).toBeLessThan(1);
   });
-  fc.assert(converges, { seed: SEED, numRuns: 30 });
+  await fc.assert(converges, { seed: SEED, numRuns: 30 });
 });
 
 test('a batch of large slots is short, but never empty', () => {

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Deque } from '../../../../../src/data/keyspace/store/deque.js';
 
-it('a deque behaves as an array', () => {
+it('a deque behaves as an array', async () => {
   const operation = fc.tuple(fc.constantFrom('pushBack', 'pushFront', 'popBack', 'popFront'), fc.nat(40));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 40, size: 'max' }), (operations) => {
       const deque = new Deque<number>();
       const model: number[] = [];

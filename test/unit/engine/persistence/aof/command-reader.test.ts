@@ -1,5 +1,5 @@
 /** Reads the commands of an append-only file from blocks of different sizes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { extendChecksum } from '../../../../../src/engine/persistence/aof/checksum.js';
 import { CommandReader } from '../../../../../src/engine/persistence/aof/command-reader.js';
@@ -43,10 +43,10 @@ describe('the reader of an append-only file', () => {
     },
   );
 
-  it('commands and annotations are found in blocks of any size', () => {
+  it('commands and annotations are found in blocks of any size', async () => {
     const bytes = fc.string({ unit: fc.integer({ min: 0, max: 255 }).map((c) => String.fromCharCode(c)) });
     const command = fc.array(bytes, { minLength: 1, maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command), fc.integer({ min: 1, max: 40 }), (commands, blockBytes) => {
         const whole = Buffer.concat([
           Buffer.from('#TS:1\r\n', 'latin1'),
@@ -105,11 +105,11 @@ describe('the reader of an append-only file', () => {
     expect(reader.unfinishedString).toMatchObject({ offset: 16, length: 500000000, rest: { length: 3 } });
   });
 
-  it('random bytes cause no other error', () => {
+  it('random bytes cause no other error', async () => {
     const junk = fc.array(fc.constantFrom('*', '$', '1', '2', '-', '#', '\r\n', 'a', '\0'), {
       maxLength: 60,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(junk, (parts) => {
         const { reader } = read(parts.join(''));
         expect(reader.completeBytes).toBeLessThanOrEqual(parts.join('').length);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { packedSize } from '../../../../../src/data/rdb/listpack-size.js';
 import { Crc64 } from '../../../../../src/data/rdb/crc64.js';
@@ -43,8 +43,8 @@ describe('Crc64', () => {
     expect(crc.equals(stored, 0)).toBe(true);
   });
 
-  it('the checksum does not depend on how the bytes are divided', () => {
-    fc.assert(
+  it('the checksum does not depend on how the bytes are divided', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(200), (bytes, cut) => {
         const whole = new Crc64();
         whole.update(Buffer.from(bytes));
@@ -62,9 +62,9 @@ describe('Crc64', () => {
 describe('LZF', () => {
   it.each(['thorough', 'fast'] as const)(
     'LZF expands to the original bytes, also when one compressor is used for all: %s',
-    (effort) => {
+    async (effort) => {
       const compressor = new LzfCompressor(effort);
-      fc.assert(
+      await fc.assert(
         fc.property(
           fc.oneof(
             repetitive,
@@ -108,8 +108,8 @@ describe('LZF', () => {
     expect(compress(new LzfCompressor(), Buffer.from('abc'.repeat(100)), 296)?.length).toBeLessThan(20);
   });
 
-  it('random bytes are refused without access out of bounds', () => {
-    fc.assert(
+  it('random bytes are refused without access out of bounds', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(500), (bytes, length) => {
         try {
           expect(decompressLzf(Buffer.from(bytes), length).length).toBe(length);
@@ -131,9 +131,9 @@ describe('listpacks', () => {
     fc.nat(5000).map((length) => 'y'.repeat(length)),
   );
 
-  it('a listpack contains the elements that were appended and has the calculated size', () => {
+  it('a listpack contains the elements that were appended and has the calculated size', async () => {
     const builder = new ListpackBuilder();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(interesting, { maxLength: 30 }), (elements) => {
         for (const element of elements) builder.append(element);
         const sizeBytes = elements.reduce((sum, element) => sum + packedSize(element), 7);
@@ -175,8 +175,8 @@ describe('listpacks', () => {
 describe('packed forms made of random bytes', () => {
   const readers = { readListpack, readIntset, readZiplist, readZipmap };
   for (const [name, read] of Object.entries(readers)) {
-    it(`${name} refuses random bytes or reads them`, () => {
-      fc.assert(
+    it(`${name} refuses random bytes or reads them`, async () => {
+      await fc.assert(
         fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
           const blob = Buffer.from(bytes);
           // A plausible header, so that the reader passes its first check.
@@ -196,9 +196,9 @@ describe('packed forms made of random bytes', () => {
 });
 
 describe('lengths and strings', () => {
-  it('lengths and strings are read as they were written', () => {
+  it('lengths and strings are read as they were written', async () => {
     const length = fc.oneof(fc.nat(70), fc.nat(20_000), fc.nat(), fc.maxSafeInteger().map(Math.abs));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(length, fc.oneof(byteString, fc.integer().map(String)))),
         fc.boolean(),

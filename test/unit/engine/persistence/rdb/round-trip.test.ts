@@ -1,5 +1,5 @@
 /** Values that are written and read again stay the same. The reader refuses random bytes or reads them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   DEFAULT_ENCODING_LIMITS,
@@ -124,8 +124,8 @@ const value: fc.Arbitrary<Value> = fc.oneof(
 );
 
 describe('values', () => {
-  it('values are the same after DUMP and decoding, also when other payloads are read meanwhile', () => {
-    fc.assert(
+  it('values are the same after DUMP and decoding, also when other payloads are read meanwhile', async () => {
+    await fc.assert(
       fc.property(fc.array(value, { minLength: 1, maxLength: 3 }), fc.boolean(), (originals, compression) => {
         const contents = originals.map((original) => {
           const payload = payloadOf(original, { version: 11, compression });
@@ -157,8 +157,8 @@ const entries = fc.uniqueArray(
 );
 
 describe('snapshots', () => {
-  it('snapshots are the same after writing and reading, in chunks of any size', () => {
-    fc.assert(
+  it('snapshots are the same after writing and reading, in chunks of any size', async () => {
+    await fc.assert(
       fc.property(
         entries,
         fc.boolean(),
@@ -197,8 +197,8 @@ function readOrRefuse(bytes: Buffer, chunkSizes: readonly number[]): void {
 describe('damaged snapshots', () => {
   const chunkSizes = fc.constantFrom([0], [1], [13]);
 
-  it('snapshots of random bytes are refused', () => {
-    fc.assert(
+  it('snapshots of random bytes are refused', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300, size: 'max' }), chunkSizes, (bytes, sizes) => {
         readOrRefuse(Buffer.concat([Buffer.from('REDIS0011'), bytes]), sizes);
       }),
@@ -206,8 +206,8 @@ describe('damaged snapshots', () => {
     );
   });
 
-  it('snapshots of a type byte and random bytes are refused', () => {
-    fc.assert(
+  it('snapshots of a type byte and random bytes are refused', async () => {
+    await fc.assert(
       fc.property(
         fc.nat(26),
         fc.uint8Array({ maxLength: 120, size: 'max' }),
@@ -220,7 +220,7 @@ describe('damaged snapshots', () => {
     );
   });
 
-  it('snapshots with changed, missing and added bytes are refused or read', () => {
+  it('snapshots with changed, missing and added bytes are refused or read', async () => {
     const damage = fc.array(
       fc.record({
         at: fc.nat(),
@@ -229,7 +229,7 @@ describe('damaged snapshots', () => {
       }),
       { minLength: 1, maxLength: 4 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(entries, fc.boolean(), damage, chunkSizes, (written, compression, damages, sizes) => {
         let bytes = snapshotBytes({ version: 11, compression, databases: [{ index: 0, entries: written }] });
         for (const { at, kind, byte } of damages) {
@@ -246,8 +246,8 @@ describe('damaged snapshots', () => {
     );
   });
 
-  it('a snapshot with a changed byte fails at the checksum at the latest', () => {
-    fc.assert(
+  it('a snapshot with a changed byte fails at the checksum at the latest', async () => {
+    await fc.assert(
       fc.property(entries, fc.nat(), fc.integer({ min: 1, max: 255 }), (written, at, change) => {
         const bytes = snapshotBytes({ databases: [{ index: 0, entries: written }] });
         bytes[at % bytes.length] ^= change;
@@ -260,8 +260,8 @@ describe('damaged snapshots', () => {
 });
 
 describe('damaged DUMP payloads', () => {
-  it('damaged payloads are refused or decoded', () => {
-    fc.assert(
+  it('damaged payloads are refused or decoded', async () => {
+    await fc.assert(
       fc.property(value, fc.nat(), fc.nat(255), (original, at, byte) => {
         const payload = payloadOf(original, { compression: false });
         payload[at % payload.length] = byte;

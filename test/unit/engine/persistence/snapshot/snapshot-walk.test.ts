@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Keyspace } from '../../../../../src/data/keyspace/keyspace.js';
 import { SnapshotFrame } from '../../../../../src/engine/persistence/snapshot/snapshot-frame.js';
@@ -185,8 +185,8 @@ function filledKeyspace(random: SeededRandom, keys: number, largeKeys: number): 
 }
 
 describe('SnapshotWalk', () => {
-  it('a snapshot has the dataset of the moment at which it began, without later changes', () => {
-    fc.assert(
+  it('a snapshot has the dataset of the moment at which it began, without later changes', async () => {
+    await fc.assert(
       fc.property(fc.nat(), (seed) => {
         const random = new SeededRandom(`snapshot ${seed}`);
         const keyspace = filledKeyspace(random, 300 + random.integer(900), random.integer(10));
