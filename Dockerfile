@@ -1,5 +1,5 @@
-# The base needs Node 20 or later, npm and sh.
-ARG BASE=node:24-slim
+# The base needs Node 26 or later, npm and sh.
+ARG BASE=node:26-slim
 
 FROM ${BASE} AS build
 WORKDIR /source

@@ -33,7 +33,7 @@ exports.applyServerFlags = function applyServerFlags() {
 };
 
 function canReplaceProcess() {
-  if (process.execve === undefined || process.platform === 'win32') return false;
+  if (process.platform === 'win32') return false;
   // The new process would lose the channel to a parent such as pm2, and the bytes of arguments that are not UTF-8.
   return process.channel === undefined && !process.argv.some((arg) => arg.includes('\ufffd'));
 }

@@ -9,8 +9,8 @@ import { fileURLToPath } from 'node:url';
 
 const DOWNLOADS = fileURLToPath(new URL('../node_modules/.cache/node-releases', import.meta.url));
 
-/** The oldest release that `engines` allows, and the newest one of each line. */
-export const NODE_RELEASES = ['20.0.0', '22.24.0', '24.24.0', '26.15.0'];
+/** The oldest release that `engines` allows, and the newest one. */
+export const NODE_RELEASES = ['26.0.0', '26.15.1'];
 
 /** The directory of the executable `node` of a release. It exists when the release was fetched. */
 export function nodeReleaseDirectory(version) {

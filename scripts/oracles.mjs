@@ -59,7 +59,8 @@ export function isActionlintInstalled() {
 }
 
 export const WINDOWS_NODE = join(DOWNLOADS, 'windows-node', 'node.exe');
-const WINDOWS_NODE_VERSION = '20.20.0';
+/** Node 26 does not start under Debian 12's Wine 8: V8 fails to reserve its address space. */
+const WINDOWS_NODE_VERSION = '22.22.2';
 
 /** Returns why the oracle could not be installed, or null. */
 function install(oracle) {

@@ -13,7 +13,7 @@ jobs:
     name: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 'gate' || 'nightly' }}
     runs-on: ubuntu-latest
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # Tests create namespaces, and wait until killed processes are reaped.
       options: --privileged --init
     timeout-minutes: 180
@@ -44,14 +44,13 @@ jobs:
       fail-fast: false
       matrix:
         system: [ubuntu-latest, macos-latest, windows-latest]
-        node: [20, 24, 26]
     runs-on: ${{ matrix.system }}
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: npm ci
       # `npm start` runs until Ctrl-C, so a script starts it, writes through its proxy, and ends it.
       - name: npm start

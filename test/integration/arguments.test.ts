@@ -6,7 +6,6 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
 import { startedProgram } from '../../src/base/platform/node/node-script-launcher.js';
 import { GuideProject, ROOT } from '../support/documentation.js';
 import { needs, npmModulePath } from '../support/programs.js';
@@ -100,31 +99,19 @@ describe('the commands that package managers install', () => {
     return { isStartedProcess: pid === child.pid, note: notes.findLast((each) => each.pid === pid), cli };
   }
 
-  const nodeOf = (version: string): string => {
-    needs('node-releases');
-    return join(nodeReleaseDirectory(version), 'node');
-  };
-
-  test("the server gets V8's flags under the same pid where Node can replace its process", async () => {
-    expect(await startEntry(nodeOf(NODE_RELEASES.at(-1)!), '')).toMatchObject({
+  test("the server gets V8's flags under the same pid", async () => {
+    expect(await startEntry(process.execPath, '')).toMatchObject({
       isStartedProcess: true,
       note: { flags: FLAGS, hasLargeHeap: true },
     });
   });
 
   test('the server keeps its process for an argument that is not UTF-8', async () => {
-    const { cli } = await startEntry(
-      nodeOf(NODE_RELEASES.at(-1)!),
-      String.raw`--masterauth "$(printf '\377')"`,
-    );
+    const { cli } = await startEntry(process.execPath, String.raw`--masterauth "$(printf '\377')"`);
     expect(await cli('--no-raw CONFIG GET masterauth')).toContain(String.raw`"\xff"`);
   });
 
-  test('the server runs in place on the oldest Node', async () => {
-    expect(await startEntry(nodeOf(NODE_RELEASES[0]!), '')).toMatchObject({ isStartedProcess: true });
-  });
-
-  test('a background server gets the flags on every Node', async () => {
+  test('a background server gets the flags', async () => {
     expect(await startEntry(process.execPath, '--daemonize yes --pidfile pid')).toMatchObject({
       isStartedProcess: false,
       note: { flags: FLAGS, hasLargeHeap: true },

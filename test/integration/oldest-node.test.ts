@@ -4,18 +4,16 @@ import ts from 'typescript';
 import { expect, test } from 'vitest';
 import { ROOT } from '../support/documentation.js';
 
-const OLDEST_MAJOR = 20;
-/** Without this symbol the method has another name, and `await using` does not exist either. */
-const HARMLESS = ['asyncDispose'];
+const OLDEST_MAJOR = 26;
 
-/** `@since v20.1.0, v18.17.0` names the first release of each line, so one release after 20.0.0 is enough. */
+/** `@since v26.1.0, v24.16.0` names the first release of each line, so one release after 26.0.0 is enough. */
 function isTooNew(declaration: ts.Declaration): boolean {
   const since = ts.getJSDocTags(declaration).find(({ tagName }) => tagName.text === 'since');
   const releases = [...(ts.getTextOfJSDocComment(since?.comment) ?? '').matchAll(/v(\d+)\.(\d+)/g)];
   return releases.some(([, major, minor]) => Number(major) + Number(minor) / 1000 > OLDEST_MAJOR);
 }
 
-test('every name from the types of Node exists in Node 20.0', () => {
+test('every name from the types of Node exists in Node 26.0', () => {
   const configuration: unknown = ts.readConfigFile(join(ROOT, 'tsconfig.build.json'), ts.sys.readFile).config;
   const { options, fileNames } = ts.parseJsonConfigFileContent(configuration, ts.sys, ROOT);
   const program = ts.createProgram(fileNames, options);
@@ -36,16 +34,14 @@ test('every name from the types of Node exists in Node 20.0', () => {
         added.add(name.text);
     });
   }
-  expect(added).toContain('parentPath');
+  expect(added).toContain('BoundSocket');
 
   const found: string[] = [];
   for (const file of fileNames.map((name) => program.getSourceFile(name)!)) {
     walk(file, (node) => {
-      if (!ts.isIdentifier(node) || HARMLESS.includes(node.text)) return;
+      if (!ts.isIdentifier(node)) return;
       const place = `${relative(ROOT, file.fileName)}: ${node.text}`;
-      if (ts.isPropertyAccessExpression(node.parent) && ts.isMetaProperty(node.parent.expression)) {
-        if (node.text !== 'url') found.push(place);
-      } else if (added.has(node.text)) {
+      if (added.has(node.text)) {
         const symbol = checker.getSymbolAtLocation(node);
         const isAlias = symbol !== undefined && (symbol.flags & ts.SymbolFlags.Alias) !== 0;
         const declarations = (isAlias ? checker.getAliasedSymbol(symbol) : symbol)?.declarations ?? [];

@@ -1,4 +1,4 @@
-/** The installed package in Node for Windows, under Wine. The README says what this shows. */
+/** The installed package in Node for Windows, under Wine. docs/correctness.md says what this shows. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -16,6 +16,8 @@ needs('wine', 'script');
 
 const PATIENTLY = { timeout: 150_000, interval: 200 };
 const CTRL_C = '\x03';
+/** Wine can run only an older Node than the servers accept (scripts/oracles.mjs). */
+const REPORT_SUPPORTED_NODE = "Object.defineProperty(process.versions, 'node', { value: '26.0.0' });";
 
 let installed: InstalledPackage;
 let environment: NodeJS.ProcessEnv;
@@ -110,6 +112,7 @@ beforeAll(async () => {
   environment = installed.environment({
     WINEPREFIX: join(installed.project, 'wine'),
     WINEDEBUG: '-all',
+    NODE_OPTIONS: `--require=Z:${installed.write('supported-node.cjs', REPORT_SUPPORTED_NODE)}`,
     // Wine would offer to download these two, and add entries to the user's menu.
     WINEDLLOVERRIDES: 'mscoree,mshtml,winemenubuilder.exe=',
     DISPLAY: '',

@@ -43,8 +43,7 @@ export async function startMemberProxy(
     listenTls: settings.listenTls ?? null,
     proxy,
   };
-  let onEnd: (error: ServeError | null) => void = () => undefined;
-  const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
+  const { promise: ended, resolve: onEnd } = Promise.withResolvers<ServeError | null>();
   const front = new SidecarProxy(machine, access, parseMemberName('localhost'), (error) => {
     if (error !== null) machine.logOf('proxy').warning(error.message);
     onEnd(error);

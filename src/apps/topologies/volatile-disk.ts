@@ -32,8 +32,8 @@ export class VolatileDisk {
     const root = platform.disk.absolutePath(temporaryDirectory(platform));
     this.directory = `${root}/files`;
     let errors = '';
-    let onEnd: (errors: string) => void = () => undefined;
-    this.ended = new Promise((resolve) => (onEnd = resolve));
+    const { promise: ended, resolve: onEnd } = Promise.withResolvers<string>();
+    this.ended = ended;
     const onOutput = (source: string, text: string): void => {
       if (source === 'stdout') this.onReady();
       else errors += text;

@@ -163,7 +163,7 @@ export class ServerConfig {
 
   /** Calls `subscriber` now, and once after each CONFIG SET that changes any of these directives. */
   follow<Name extends DirectiveName>(names: readonly Name[], subscriber: ConfigSubscriber<Name>): void {
-    this.subscribers.push({ names: new Set(names), subscriber });
+    this.subscribers.push({ names: new Set<DirectiveName>(names), subscriber });
     subscriber(this.values);
   }
 
@@ -177,7 +177,7 @@ export class ServerConfig {
     applier: Applier,
     options: { readonly isAsync?: boolean } = {},
   ): void {
-    this.appliers.push({ names: new Set(names), isAsync: options.isAsync ?? false, applier });
+    this.appliers.push({ names: new Set<DirectiveName>(names), isAsync: options.isAsync ?? false, applier });
   }
 
   /** Whether CONFIG SET of these directives may finish after {@link set} has returned. */

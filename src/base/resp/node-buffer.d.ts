@@ -2,7 +2,6 @@
 declare global {
   interface Buffer {
     latin1Slice(start?: number, end?: number): string;
-    /** Node 22.7 throws without the length. */
     latin1Write(text: string, offset: number, length: number): number;
   }
 }

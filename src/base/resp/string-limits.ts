@@ -9,7 +9,7 @@
 /** The longest argument, key, field or element, which is V8's longest string. */
 export const MAX_STRING_BYTES = 0x1fffffe8;
 
-/** The longest Buffer of Node.js 20. */
+/** The longest Buffer that the server allocates, so that its offsets fit 32 bits. */
 export const MAX_BUFFER_BYTES = 4 * 1024 * 1024 * 1024;
 
 /** The longest value of type string: a Buffer, less some room for the rest of a payload. */

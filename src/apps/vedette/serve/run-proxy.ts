@@ -31,8 +31,7 @@ export async function runProxy(platform: Platform, flags: ProxyFlags): Promise<v
   };
   onTerminationSignal(platform, onSignal, () => log.notice('Received SIGHUP: ignored'));
   if (flags.socket !== undefined) await checkSocket(platform, flags.socket);
-  let onStopped: (error: ServeError | null) => void = () => undefined;
-  const ended = new Promise<ServeError | null>((resolve) => (onStopped = resolve));
+  const { promise: ended, resolve: onStopped } = Promise.withResolvers<ServeError | null>();
   running = await start(onStopped);
   const error = await ended;
   running.close();

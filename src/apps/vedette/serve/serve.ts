@@ -53,8 +53,7 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   const { self, bindHosts } = await findLocalIdentity(platform, flags, list, log);
   const access = accessSettings(platform, flags, list, bindHosts, log);
   const tokens = metricsTokens(platform, flags, log);
-  let onEnd: (error: ServeError | null) => void = () => undefined;
-  const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
+  const { promise: ended, resolve: onEnd } = Promise.withResolvers<ServeError | null>();
   const settings = memberSettings(machine, flags, access, self);
   await checkUserLines(machine, settings);
   await lockDataDirectory(platform, settings.directory, log);

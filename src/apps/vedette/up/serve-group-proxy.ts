@@ -15,8 +15,7 @@ export async function startServeGroupProxy(
   port: number,
 ): Promise<TopologyProxy> {
   const log = createLogger({ platform, level: 'nothing', file: '', role: 'P', format: 'redis' });
-  let onEnd: (error: ServeError | null) => void = () => undefined;
-  const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
+  const { promise: ended, resolve: onEnd } = Promise.withResolvers<ServeError | null>();
   const front = new SidecarProxy(
     { platform, network: platform.network, logOf: () => log },
     {

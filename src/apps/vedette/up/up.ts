@@ -53,8 +53,7 @@ export async function up(
   const startMs = platform.clock.monotonicMs();
   // If a stop is requested during the start, the start completes first, so that closing the topology stops every process.
   let mustStop = false;
-  let end = (): void => undefined;
-  const stopRequested = new Promise<void>((resolve) => (end = resolve));
+  const { promise: stopRequested, resolve: end } = Promise.withResolvers<void>();
   const stopListening = onTerminationSignal(platform, () => {
     mustStop = true;
     end();

@@ -9,7 +9,13 @@
  * gets only the bytes that the kernel does not accept immediately.
  */
 import { writeSync, writevSync } from 'node:fs';
-import { type OnReadOpts, Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from 'node:net';
+import {
+  type OnReadOpts,
+  Socket,
+  type BoundSocket,
+  type SocketConstructorOpts,
+  type TcpSocketConnectOpts,
+} from 'node:net';
 import { IGNORING_HANDLER } from '../ignoring-handler.js';
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform.js';
 import type { ReadBuffer } from './read-buffer.js';
@@ -40,7 +46,6 @@ export interface SocketInternals {
 }
 
 interface SocketOptions extends SocketConstructorOpts {
-  readonly handle?: StreamHandle;
   readonly onread: OnReadOpts;
   readonly noDelay: boolean;
   readonly writableHighWaterMark: number;
@@ -59,7 +64,9 @@ export function acceptConnection(
   // destroyed to keep the server's count of open connections right.
   const handle = detachHandle(accepted);
   const connection = new NodeConnection(IGNORING_HANDLER, readBuffer, localPath, (onread) => {
-    return new Socket({ ...socketOptions(onread), handle, readable: true, writable: true } as SocketOptions);
+    // The option is declared only for a BoundSocket, but takes any handle.
+    const adopted = handle as unknown as BoundSocket;
+    return new Socket({ ...socketOptions(onread), handle: adopted, readable: true, writable: true });
   });
   if (HAS_SYSTEM_DESCRIPTORS) connection.directDescriptor = connection.descriptor;
   return connection;

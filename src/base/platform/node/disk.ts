@@ -21,7 +21,6 @@ import {
   unlink,
   unlinkSync,
   writeFileSync,
-  type Stats,
   type StatsFs,
 } from 'node:fs';
 import { resolve } from 'node:path';
@@ -181,7 +180,7 @@ export class NodeDisk implements Disk {
   }
 
   statusSync(path: string): FileStatus | null {
-    const status = statusOf(path);
+    const status = statSync(path, { throwIfNoEntry: false });
     if (status === undefined) return null;
     // Checks the mode bits first, because a refused access is an exception, which is slow. Windows has no such bits.
     const mayBeExecutable = (status.mode & 0o111) !== 0 || process.platform === 'win32';
@@ -212,7 +211,7 @@ export class NodeDisk implements Disk {
   }
 
   timesSync(path: string): FileTimes | null {
-    const status = statusOf(path);
+    const status = statSync(path, { throwIfNoEntry: false });
     return status === undefined ? null : { modifiedMs: status.mtimeMs, changedMs: status.ctimeMs };
   }
 
@@ -264,10 +263,10 @@ function holdOpen(path: string): number | null {
 }
 
 /**
- * The size of the blocks that statfs counts. They are fragments, which are smaller than `bsize` on some file systems. Older releases of
- * Node do not report the fragment size.
+ * The size of the blocks that statfs counts. They are fragments, which are smaller than `bsize` on some file systems. Node 26.0 does not
+ * report the fragment size.
  */
-function blockBytesOf({ bsize, frsize = bsize }: StatsFs & { readonly frsize?: number }): number {
+function blockBytesOf({ bsize, frsize }: StatsFs): number {
   return frsize > 0 ? frsize : bsize;
 }
 
@@ -286,15 +285,5 @@ function isAccessible(path: string, mode: number): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-/** A path through a regular file does not exist, but Node 20 throws for it. */
-function statusOf(path: string): Stats | undefined {
-  try {
-    return statSync(path, { throwIfNoEntry: false });
-  } catch (error) {
-    if (isSystemError(error) && 'code' in error && error.code === 'ENOTDIR') return undefined;
-    throw error;
   }
 }

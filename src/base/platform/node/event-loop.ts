@@ -95,10 +95,7 @@ export function soon<Args extends unknown[]>(callback: (...args: Args) => void, 
   void Promise.resolve().then(() => callback(...args));
 }
 
-/**
- * Monotonic milliseconds that no test runner fakes. Tests may mock `performance.now`, and in early releases of Node 20 it
- * follows a fake `process.hrtime`.
- */
+/** Monotonic milliseconds that no test runner fakes, unlike `performance.now`. */
 export function uptimeMs(): number {
   return process.uptime() * 1000;
 }

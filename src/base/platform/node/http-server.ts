@@ -28,9 +28,7 @@ export function listenForHttp(options: HttpOptions, handler: HttpHandler): Promi
   return new Promise((resolve, reject) => {
     server.on('error', reject).listen({ port, host, ipv6Only: isIpv6Only }, () => {
       const close = (): void => {
-        // Node 20.0 returns nothing here.
-        server.close();
-        server.closeAllConnections();
+        server.close().closeAllConnections();
       };
       resolve({ port: (server.address() as AddressInfo).port, close });
     });

@@ -90,9 +90,9 @@ function lookUpInProcess({ name, callback }: Request): void {
   }
 }
 
-/** Applies this process's `--dns-result-order`. Node 20.0 does not expose that setting. */
+/** Applies this process's `--dns-result-order`. */
 function inDnsResultOrder(callback: AddressesCallback): AddressesCallback {
-  const order: string = 'getDefaultResultOrder' in dns ? dns.getDefaultResultOrder() : 'verbatim';
+  const order = dns.getDefaultResultOrder();
   if (order === 'verbatim') return callback;
   const sign = order === 'ipv4first' ? 1 : -1;
   return (error, addresses) =>

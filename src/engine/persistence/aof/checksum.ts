@@ -35,7 +35,7 @@ export function extendChecksum(checksum: number, bytes: Buffer, start = 0, end =
 
 function extendByTables(checksum: number, bytes: Buffer, start: number, end: number): number {
   const view = viewOf(bytes);
-  if (end - start >= MIN_ZLIB_BYTES && crc32 !== undefined)
+  if (end - start >= MIN_ZLIB_BYTES)
     return crc32(new Uint8Array(view.buffer, view.byteOffset + start, end - start), checksum >>> 0) | 0;
   let crc = ~checksum;
   let at = start;

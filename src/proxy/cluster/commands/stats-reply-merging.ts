@@ -10,7 +10,7 @@ const DEFAULT_WEIGHT = 'total.allocated';
 
 /** For each event its newest sample and its maximum. Valkey adds a sum and a count. */
 export function joinLatestSamples(replies: Buffer[]): Buffer {
-  const events = groupBy(replies.flatMap(elementsOf).map(elementsOf), ([name]) => textIn(name));
+  const events = Map.groupBy(replies.flatMap(elementsOf).map(elementsOf), ([name]) => textIn(name));
   return aggregate(
     [...events].map(([name, rows]) => {
       const samples = rows
@@ -28,7 +28,7 @@ export function joinLatestSamples(replies: Buffer[]): Buffer {
 /** Keeps the highest sample of each second, as a server does. */
 export function joinHistories(replies: Buffer[]): Buffer {
   const samples = replies.flatMap(elementsOf).map((sample) => elementsOf(sample).map(integerIn));
-  const seconds = [...groupBy(samples, ([time]) => time)].sort(([a], [b]) => a - b);
+  const seconds = [...Map.groupBy(samples, ([time]) => time)].sort(([a], [b]) => a - b);
   return aggregate(
     seconds.map(([time, own]) => aggregate([time, maxOf(own.map(([, ms]) => ms))].map(integer))),
   );
@@ -80,7 +80,7 @@ export function joinFunctionStatistics(replies: Buffer[]): Buffer {
 
 /** @param join gets the values of one name, from the maps that have it */
 function joinMaps(maps: Buffer[], join: (name: string, values: Buffer[]) => Buffer): Buffer {
-  const byName = groupBy(maps.flatMap(pairsOf), ([name]) => textIn(name));
+  const byName = Map.groupBy(maps.flatMap(pairsOf), ([name]) => textIn(name));
   return mapLike(
     maps[0],
     [...byName].map(([name, pairs]) => [
@@ -109,14 +109,4 @@ function mapLike(sample: Buffer, pairs: Buffer[][]): Buffer {
 
 function numberIn(reply: Buffer): number {
   return Number((reply[0] as ReplyType) === ReplyType.Bulk ? textIn(reply) : beginningOf(reply).slice(1));
-}
-
-function groupBy<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item)) ?? [];
-    group.push(item);
-    groups.set(keyOf(item), group);
-  }
-  return groups;
 }

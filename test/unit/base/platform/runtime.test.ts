@@ -15,6 +15,12 @@ it('Node runs servers', () => {
   expect(whyNoServers()).toBeNull();
 });
 
+it('an older Node runs no servers, and the error names the required release', async () => {
+  runOn({ node: '24.24.0' });
+  expect(whyNoServers()).toBe("Node.js 24.24.0 is not supported: Vedette's servers need Node.js 26 or later");
+  await expect(startServer()).rejects.toMatchObject({ code: 'NOT_SUPPORTED' });
+});
+
 it('Bun runs no servers, also not within a test', async () => {
   runOn({ bun: '1.4.5' });
   expect(whyNoServers()).toBe("Bun 1.4.5 is not supported: Vedette's servers need Node.js");

@@ -50,7 +50,7 @@ function contextWith(settings: TlsSettings): SecureContext {
   const context = tlsLibrary().createSecureContext({
     ...contextOptions(settings),
     ciphers: cipherOption(settings),
-    // An intermediate CA in the file is trusted without its root. Node has this option from 20.18 and 22.9 on.
+    // An intermediate CA in the file is trusted without its root.
     allowPartialTrustChain: settings.authorities !== undefined,
   });
   sameContexts.set(digest, new WeakRef(context));
