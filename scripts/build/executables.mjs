@@ -57,7 +57,8 @@ function loadingWhenUsed(code) {
   get: (_, key) => (key === 'default' ? require(name) : require(name)[key]),
 });
 `;
-  // The bundler adds a second line for a module with a default import.
-  const loading = /^let (\w+) = require\(("node:[\w/]+")\);(?:\n\1 = __toESM\(\1, 1\);)?$/gm;
-  return whenUsed + code.replace(loading, 'const $1 = whenUsed($2);');
+  const loading = /^let (\w+) = require\(("node:[\w/]+")\);$/gm;
+  // The bundler converts a module with a default or namespace import, which would load it.
+  const conversion = /^(node_\w+) = __toESM\(\1, 1\);\n/gm;
+  return whenUsed + code.replace(loading, 'const $1 = whenUsed($2);').replace(conversion, '');
 }
