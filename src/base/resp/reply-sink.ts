@@ -56,3 +56,36 @@ export function writeBulks(reply: ReplySink, items: readonly string[]): void {
   reply.arrayHeader(items.length);
   for (const item of items) reply.bulk(item);
 }
+
+export function writeSimpleStrings(reply: ReplySink, items: readonly string[]): void {
+  reply.setHeader(items.length);
+  for (const item of items) reply.simple(item);
+}
+
+/** A string is written as a bulk string, and a number as an integer. A function writes one reply of any other type. */
+type MapValue = string | number | null | ReplyMap | (() => void);
+
+/** Undefined fields are omitted. No name may be an integer, because an object lists those first. */
+export interface ReplyMap {
+  readonly [name: string]: MapValue | undefined;
+}
+
+/** For commands that describe the server. Commands on keys write their maps directly, because this function allocates. */
+export function writeMap(reply: ReplySink, fields: ReplyMap): void {
+  const entries = Object.entries(fields).filter(
+    (entry): entry is [string, MapValue] => entry[1] !== undefined,
+  );
+  writeMapEntries(reply, entries);
+}
+
+export function writeMapEntries(reply: ReplySink, entries: readonly (readonly [string, MapValue])[]): void {
+  reply.mapHeader(entries.length);
+  for (const [name, value] of entries) {
+    reply.bulk(name);
+    if (typeof value === 'string') reply.bulk(value);
+    else if (typeof value === 'number') reply.integer(value);
+    else if (typeof value === 'function') value();
+    else if (value === null) reply.nullBulk();
+    else writeMap(reply, value);
+  }
+}

@@ -1,4 +1,5 @@
 /** Subcommands that only show this node's view of the cluster: INFO, NODES, REPLICAS, LINKS, ids. */
+import { writeMap } from '../../base/resp/reply-sink.js';
 import { writeHistory } from '../../engine/commands/failover-history.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { ClusterActions } from '../cluster-actions.js';
@@ -134,18 +135,13 @@ function writeLinks({ reply }: Client, _args: readonly string[], { actions }: Su
   const links = [...actions.links];
   reply.arrayHeader(links.length);
   for (const link of links) {
-    reply.mapHeader(6);
-    reply.bulk('direction');
-    reply.bulk(link.direction);
-    reply.bulk('node');
-    reply.bulk(link.node.id);
-    reply.bulk('create-time');
-    reply.integer(link.createdAtMs);
-    reply.bulk('events');
-    reply.bulk(link.canWrite ? 'rw' : 'r');
-    reply.bulk('send-buffer-allocated');
-    reply.integer(link.sendBufferAllocatedBytes);
-    reply.bulk('send-buffer-used');
-    reply.integer(link.sendBufferUsedBytes);
+    writeMap(reply, {
+      direction: link.direction,
+      node: link.node.id,
+      'create-time': link.createdAtMs,
+      events: link.canWrite ? 'rw' : 'r',
+      'send-buffer-allocated': link.sendBufferAllocatedBytes,
+      'send-buffer-used': link.sendBufferUsedBytes,
+    });
   }
 }

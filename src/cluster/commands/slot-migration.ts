@@ -6,6 +6,7 @@ import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
 import { parseEpoch } from '../../failover/epoch.js';
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
+import { writeMap } from '../../base/resp/reply-sink.js';
 import { MAX_STRING_BYTES } from '../../base/resp/string-limits.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { MigrationEntry } from '../slot-migration/migration-types.js';
@@ -146,38 +147,18 @@ function addRange(
 
 /** Writes the same fields as Valkey 9. `cow_size` is always 0, because there is no fork. */
 function writeEntry(reply: Client['reply'], entry: MigrationEntry): void {
-  const texts = (pairs: readonly (readonly [string, string])[]): void => {
-    for (const [name, value] of pairs) {
-      reply.bulk(name);
-      reply.bulk(value);
-    }
-  };
-  const hasNodes = entry.targetId !== '';
-  reply.mapHeader(hasNodes ? 11 : 9);
-  texts([
-    ['name', entry.name],
-    ['operation', entry.operation],
-    ['slot_ranges', entry.ranges],
-  ]);
-  if (hasNodes)
-    texts([
-      ['target_node', entry.targetId],
-      ['source_node', entry.sourceId],
-    ]);
-  for (const [name, timeMs] of [
-    ['create_time', entry.createdMs],
-    ['last_update_time', entry.changedMs],
-    ['last_ack_time', entry.lastContactMs],
-  ] as const) {
-    reply.bulk(name);
-    reply.integer(Math.floor(timeMs / 1000));
-  }
-  texts([
-    ['state', entry.state],
-    ['message', entry.message],
-  ]);
-  reply.bulk('cow_size');
-  reply.integer(0);
+  writeMap(reply, {
+    name: entry.name,
+    operation: entry.operation,
+    slot_ranges: entry.ranges,
+    ...(entry.targetId === '' ? {} : { target_node: entry.targetId, source_node: entry.sourceId }),
+    create_time: Math.floor(entry.createdMs / 1000),
+    last_update_time: Math.floor(entry.changedMs / 1000),
+    last_ack_time: Math.floor(entry.lastContactMs / 1000),
+    state: entry.state,
+    message: entry.message,
+    cow_size: 0,
+  });
 }
 
 /**

@@ -3,6 +3,7 @@
  *
  * Reference: the CLUSTER commands of Redis 7.2.
  */
+import { writeMap } from '../../base/resp/reply-sink.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { endpointHost, endpointIp, endpointPort, type EndpointType } from '../endpoint.js';
 import type { ClusterView } from '../view/cluster-view.js';
@@ -86,14 +87,10 @@ function writeSlotsNode(client: Client, node: KnownNode, port: number, preferred
   else reply.bulk(endpointHost(node, preferred, client));
   reply.integer(port);
   reply.bulk(node.id);
-  const metadata: [string, string][] = [];
-  if (preferred !== 'ip') metadata.push(['ip', endpointIp(node, client)]);
-  if (preferred !== 'hostname' && node.hostname !== '') metadata.push(['hostname', node.hostname]);
-  reply.mapHeader(metadata.length);
-  for (const [name, text] of metadata) {
-    reply.bulk(name);
-    reply.bulk(text);
-  }
+  writeMap(reply, {
+    ip: preferred === 'ip' ? undefined : endpointIp(node, client),
+    hostname: preferred === 'hostname' || node.hostname === '' ? undefined : node.hostname,
+  });
 }
 
 function writeShards(client: Client, context: SubcommandContext): void {
@@ -129,24 +126,18 @@ function shardsOf(view: ClusterView): KnownNode[][] {
 }
 
 function writeShardsNode(client: Client, node: KnownNode, context: SubcommandContext): void {
-  const { reply } = client;
   const preferred = preferredEndpoint(context);
-  const fields: [string, string | number | null][] = [['id', node.id]];
   const { view } = context.actions;
   const [plainPort, tlsPort] = [endpointPort(node, view, false), endpointPort(node, view, true)];
-  if (plainPort !== 0) fields.push(['port', plainPort]);
-  if (tlsPort !== 0) fields.push(['tls-port', tlsPort]);
-  fields.push(['ip', endpointIp(node, client)]);
-  fields.push(['endpoint', preferred === 'unknown-endpoint' ? null : endpointHost(node, preferred, client)]);
-  if (node.hostname !== '') fields.push(['hostname', node.hostname]);
-  fields.push(['role', node.role]);
-  fields.push(['replication-offset', replicationOffsetOf(node, context)]);
-  fields.push(['health', healthText(node, context)]);
-  reply.mapHeader(fields.length);
-  for (const [name, value] of fields) {
-    reply.bulk(name);
-    if (value === null) reply.bulk('');
-    else if (typeof value === 'number') reply.integer(value);
-    else reply.bulk(value);
-  }
+  writeMap(client.reply, {
+    id: node.id,
+    port: plainPort === 0 ? undefined : plainPort,
+    'tls-port': tlsPort === 0 ? undefined : tlsPort,
+    ip: endpointIp(node, client),
+    endpoint: preferred === 'unknown-endpoint' ? '' : endpointHost(node, preferred, client),
+    hostname: node.hostname === '' ? undefined : node.hostname,
+    role: node.role,
+    'replication-offset': replicationOffsetOf(node, context),
+    health: healthText(node, context),
+  });
 }

@@ -3,7 +3,7 @@
  */
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { requestOf } from '../../base/resp/command-writer.js';
-import { writeBulks } from '../../base/resp/reply-sink.js';
+import { writeBulks, writeMap, type ReplyMap } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
 import { describeDenial } from '../server/acl/acl.js';
 import { hasBlanks } from '../server/acl/rule-tokens.js';
@@ -82,39 +82,29 @@ function getUser(client: Client, request: Request): void {
     return;
   }
   const [root, ...others] = user.selectors;
-  reply.mapHeader(3 + fieldCountOf(root));
-  reply.bulk('flags');
-  const flags = user.describeFlags();
-  reply.setHeader(flags.length);
-  for (const flag of flags) reply.bulk(flag);
-  reply.bulk('passwords');
-  writeBulks(reply, user.passwords);
-  writeSelector(client, root);
-  reply.bulk('selectors');
-  reply.arrayHeader(others.length);
-  for (const selector of others) {
-    reply.mapHeader(fieldCountOf(selector));
-    writeSelector(client, selector);
-  }
+  writeMap(reply, {
+    flags: () => {
+      const flags = user.describeFlags();
+      reply.setHeader(flags.length);
+      for (const flag of flags) reply.bulk(flag);
+    },
+    passwords: () => writeBulks(reply, user.passwords),
+    ...selectorFields(root),
+    selectors: () => {
+      reply.arrayHeader(others.length);
+      for (const selector of others) writeMap(reply, selectorFields(selector));
+    },
+  });
 }
 
-/**
- * Valkey's field `databases` is shown only for a selector that restricts them, so that all other users are described exactly as in Redis.
- */
-function fieldCountOf({ databases }: Selector): number {
-  return databases.allowsAll ? 3 : 4;
-}
-
-function writeSelector({ reply }: Client, selector: Selector): void {
-  reply.bulk('commands');
-  reply.bulk(selector.commands.describe());
-  reply.bulk('keys');
-  reply.bulk(selector.describeKeys());
-  reply.bulk('channels');
-  reply.bulk(selector.describeChannels());
-  if (selector.databases.allowsAll) return;
-  reply.bulk('databases');
-  reply.bulk(selector.databases.describeList());
+function selectorFields(selector: Selector): ReplyMap {
+  return {
+    commands: selector.commands.describe(),
+    keys: selector.describeKeys(),
+    channels: selector.describeChannels(),
+    // Valkey's field is shown only for a selector that restricts the databases, so that all other users are described exactly as in Redis.
+    databases: selector.databases.allowsAll ? undefined : selector.databases.describeList(),
+  };
 }
 
 function listCategory(client: Client, request: Request): void {
@@ -163,27 +153,18 @@ function showLog(client: Client, request: Request): void {
   const entries = server.acl.log.latest(Math.max(0, count));
   reply.arrayHeader(entries.length);
   for (const entry of entries) {
-    reply.mapHeader(10);
-    reply.bulk('count');
-    reply.integer(entry.count);
-    reply.bulk('reason');
-    reply.bulk(entry.reason);
-    reply.bulk('context');
-    reply.bulk(entry.context);
-    reply.bulk('object');
-    reply.bulk(entry.object);
-    reply.bulk('username');
-    reply.bulk(entry.username);
-    reply.bulk('age-seconds');
-    reply.double((server.nowMs - entry.updatedAtMs) / 1000);
-    reply.bulk('client-info');
-    reply.bulk(entry.clientInfo);
-    reply.bulk('entry-id');
-    reply.integer(entry.id);
-    reply.bulk('timestamp-created');
-    reply.integer(entry.createdAtMs);
-    reply.bulk('timestamp-last-updated');
-    reply.integer(entry.updatedAtMs);
+    writeMap(reply, {
+      count: entry.count,
+      reason: entry.reason,
+      context: entry.context,
+      object: entry.object,
+      username: entry.username,
+      'age-seconds': () => reply.double((server.nowMs - entry.updatedAtMs) / 1000),
+      'client-info': entry.clientInfo,
+      'entry-id': entry.id,
+      'timestamp-created': entry.createdAtMs,
+      'timestamp-last-updated': entry.updatedAtMs,
+    });
   }
 }
 

@@ -1,5 +1,12 @@
 /** Writes the declaration of a command in the forms of COMMAND, COMMAND INFO and COMMAND DOCS. */
-import { writeBulks, type ReplySink } from '../../base/resp/reply-sink.js';
+import {
+  writeBulks,
+  writeMap,
+  writeMapEntries,
+  writeSimpleStrings,
+  type ReplyMap,
+  type ReplySink,
+} from '../../base/resp/reply-sink.js';
 import {
   ACL_CATEGORIES,
   COMMAND_FLAGS,
@@ -35,45 +42,29 @@ export function writeCommandInfo(reply: ReplySink, command: Command): void {
   for (const sub of subcommands) writeCommandInfo(reply, sub);
 }
 
-export function writeCommandDocs(reply: ReplySink, command: Command): void {
+export function writeCommandDocs(reply: ReplySink, commands: readonly Command[]): void {
+  writeMapEntries(
+    reply,
+    commands.map((command) => [command.fullName, () => writeDocsOf(reply, command)]),
+  );
+}
+
+function writeDocsOf(reply: ReplySink, command: Command): void {
   const { summary, since, changes = [], group, complexity, deprecatedSince, replacedBy } = command.spec;
-  const texts: [string, string | undefined][] = [
-    ['summary', summary],
-    ['since', since],
-    ['group', group],
-    ['complexity', complexity],
-    ['deprecated_since', deprecatedSince],
-    ['replaced_by', replacedBy],
-  ];
-  const known = texts.filter((entry): entry is [string, string] => entry[1] !== undefined);
-  const isDeprecated = deprecatedSince !== undefined;
   const args = argumentsOf(command.spec);
   const subcommands = [...(command.subcommands?.values() ?? [])];
-  const more = [isDeprecated, changes.length > 0, args.length > 0, subcommands.length > 0].filter(Boolean);
-  reply.mapHeader(known.length + more.length);
-  for (const [name, text] of known) {
-    reply.bulk(name);
-    reply.bulk(text);
-  }
-  if (isDeprecated) {
-    reply.bulk('doc_flags');
-    writeSimpleStrings(reply, ['deprecated']);
-  }
-  if (changes.length > 0) {
-    reply.bulk('history');
-    writeChanges(reply, changes);
-  }
-  if (args.length > 0) {
-    reply.bulk('arguments');
-    writeArguments(reply, args);
-  }
-  if (subcommands.length === 0) return;
-  reply.bulk('subcommands');
-  reply.mapHeader(subcommands.length);
-  for (const sub of subcommands) {
-    reply.bulk(sub.fullName);
-    writeCommandDocs(reply, sub);
-  }
+  writeMap(reply, {
+    summary,
+    since,
+    group,
+    complexity,
+    deprecated_since: deprecatedSince,
+    replaced_by: replacedBy,
+    doc_flags: deprecatedSince === undefined ? undefined : () => writeSimpleStrings(reply, ['deprecated']),
+    history: changes.length === 0 ? undefined : () => writeChanges(reply, changes),
+    arguments: args.length === 0 ? undefined : () => writeArguments(reply, args),
+    subcommands: subcommands.length === 0 ? undefined : () => writeCommandDocs(reply, subcommands),
+  });
 }
 
 function writeChanges(reply: ReplySink, changes: readonly string[]): void {
@@ -98,35 +89,17 @@ function writeArgument(reply: ReplySink, argument: CommandArgument): void {
     ...(argument.isMultiple ? ['multiple'] : []),
     ...(argument.isTokenMultiple ? ['multiple_token'] : []),
   ];
-  const fields: [string, string | number | null][] = [
-    ['name', name],
-    ['type', type],
-    ['display_text', displayText],
-    ['key_spec_index', keySpec],
-    ['token', token],
-    ['since', since],
-    ['deprecated_since', deprecatedSince],
-  ];
-  const known = fields.filter((field): field is [string, string | number] => field[1] !== null);
-  reply.mapHeader(known.length + (flags.length > 0 ? 1 : 0) + (parts.length > 0 ? 1 : 0));
-  for (const [field, value] of known) {
-    reply.bulk(field);
-    if (typeof value === 'number') reply.integer(value);
-    else reply.bulk(value);
-  }
-  if (flags.length > 0) {
-    reply.bulk('flags');
-    writeSimpleStrings(reply, flags);
-  }
-  if (parts.length > 0) {
-    reply.bulk('arguments');
-    writeArguments(reply, parts);
-  }
-}
-
-export function writeSimpleStrings(reply: ReplySink, items: readonly string[]): void {
-  reply.setHeader(items.length);
-  for (const word of items) reply.simple(word);
+  writeMap(reply, {
+    name,
+    type,
+    display_text: displayText ?? undefined,
+    key_spec_index: keySpec ?? undefined,
+    token: token ?? undefined,
+    since: since ?? undefined,
+    deprecated_since: deprecatedSince ?? undefined,
+    flags: flags.length === 0 ? undefined : () => writeSimpleStrings(reply, flags),
+    arguments: parts.length === 0 ? undefined : () => writeArguments(reply, parts),
+  });
 }
 
 function visibleFlags(command: Command, hasMovableKeys: boolean): CommandFlag[] {
@@ -137,50 +110,26 @@ function visibleFlags(command: Command, hasMovableKeys: boolean): CommandFlag[] 
   );
 }
 
-function writeKeySpec(reply: ReplySink, spec: KeySpec): void {
-  const { flags, begin, find } = spec;
-  reply.mapHeader(3);
-  reply.bulk('flags');
-  writeSimpleStrings(reply, flags);
-  reply.bulk('begin_search');
-  if (begin === 'unknown') writePart(reply, 'unknown', []);
-  else if ('index' in begin) writePart(reply, 'index', [['index', begin.index]]);
-  else {
-    writePart(reply, 'keyword', [
-      ['keyword', begin.keyword],
-      ['startfrom', begin.startFrom],
-    ]);
-  }
-  reply.bulk('find_keys');
-  if (find === 'unknown') writePart(reply, 'unknown', []);
-  else if ('lastKey' in find) {
-    writePart(reply, 'range', [
-      ['lastkey', find.lastKey],
-      ['keystep', find.step],
-      ['limit', find.limit],
-    ]);
-  } else {
-    writePart(reply, 'keynum', [
-      ['keynumidx', find.keyCountIndex],
-      ['firstkey', find.firstKey],
-      ['keystep', find.step],
-    ]);
-  }
+function writeKeySpec(reply: ReplySink, { flags, begin, find }: KeySpec): void {
+  writeMap(reply, {
+    flags: () => writeSimpleStrings(reply, flags),
+    begin_search: describeBeginSearch(begin),
+    find_keys: describeFindKeys(find),
+  });
 }
 
-function writePart(
-  reply: ReplySink,
-  type: string,
-  fields: readonly (readonly [string, string | number])[],
-): void {
-  reply.mapHeader(2);
-  reply.bulk('type');
-  reply.bulk(type);
-  reply.bulk('spec');
-  reply.mapHeader(fields.length);
-  for (const [name, value] of fields) {
-    reply.bulk(name);
-    if (typeof value === 'number') reply.integer(value);
-    else reply.bulk(value);
-  }
+function describeBeginSearch(begin: KeySpec['begin']): ReplyMap {
+  if (begin === 'unknown') return { type: 'unknown', spec: {} };
+  if ('index' in begin) return { type: 'index', spec: { index: begin.index } };
+  return { type: 'keyword', spec: { keyword: begin.keyword, startfrom: begin.startFrom } };
+}
+
+function describeFindKeys(find: KeySpec['find']): ReplyMap {
+  if (find === 'unknown') return { type: 'unknown', spec: {} };
+  if ('lastKey' in find)
+    return { type: 'range', spec: { lastkey: find.lastKey, keystep: find.step, limit: find.limit } };
+  return {
+    type: 'keynum',
+    spec: { keynumidx: find.keyCountIndex, firstkey: find.firstKey, keystep: find.step },
+  };
 }

@@ -2,7 +2,7 @@
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { requestOf } from '../../base/resp/command-writer.js';
 import { matchesGlob } from '../../base/resp/glob.js';
-import { writeBulks } from '../../base/resp/reply-sink.js';
+import { writeBulks, writeSimpleStrings } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandTable } from '../server/dispatch/command-table.js';
@@ -13,7 +13,7 @@ import {
   type CommandHandler,
   type CommandSpec,
 } from '../server/dispatch/command.js';
-import { writeCommandDocs, writeCommandInfo, writeSimpleStrings } from './command-description.js';
+import { writeCommandDocs, writeCommandInfo } from './command-description.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 import { writeHelp } from './help.js';
 
@@ -48,11 +48,7 @@ function showDocs(client: Client, request: Request): void {
           .slice(2)
           .map((name) => server.commands.findFull(name))
           .filter((command) => command !== undefined);
-  reply.mapHeader(wanted.length);
-  for (const command of wanted) {
-    reply.bulk(command.fullName);
-    writeCommandDocs(reply, command);
-  }
+  writeCommandDocs(reply, wanted);
 }
 
 /** Commands and subcommands; each container comes before its subcommands. */

@@ -1,5 +1,6 @@
 /** The CONFIG command: reads, changes and saves the configuration of the running server. */
 import { toLowerAscii } from '../../base/resp/ascii.js';
+import { writeMapEntries } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
 import { acknowledgeChange } from '../server/administration-hooks.js';
 import type { Client } from '../server/clients/client.js';
@@ -16,11 +17,7 @@ function get(client: Client, request: Request): void {
   const found = server.config
     .get(request.texts(2))
     .filter(([name]) => server.administration?.hides(client, name) !== true);
-  reply.mapHeader(found.length);
-  for (const [name, value] of found) {
-    reply.bulk(name);
-    reply.bulk(value);
-  }
+  writeMapEntries(reply, found);
 }
 
 function set(client: Client, request: Request): void {

@@ -3,6 +3,7 @@
  * QUIT.
  */
 import { isWord } from '../../base/resp/ascii.js';
+import { writeMap } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandFlag, CommandSpec } from '../server/dispatch/command.js';
@@ -105,24 +106,15 @@ function hello(client: Client, request: Request): void {
 
 function writeGreeting(client: Client): void {
   const { reply, server } = client;
-  const hasRole = server.mode !== 'sentinel';
-  reply.mapHeader(hasRole ? 7 : 6);
-  reply.bulk('server');
-  reply.bulk('redis');
-  reply.bulk('version');
-  reply.bulk(server.config.values['reported-redis-version']);
-  reply.bulk('proto');
-  reply.integer(reply.protocol);
-  reply.bulk('id');
-  reply.integer(client.id);
-  reply.bulk('mode');
-  reply.bulk(server.mode);
-  if (hasRole) {
-    reply.bulk('role');
-    reply.bulk(server.role);
-  }
-  reply.bulk('modules');
-  reply.arrayHeader(0);
+  writeMap(reply, {
+    server: 'redis',
+    version: server.config.values['reported-redis-version'],
+    proto: reply.protocol,
+    id: client.id,
+    mode: server.mode,
+    role: server.mode === 'sentinel' ? undefined : server.role,
+    modules: () => reply.arrayHeader(0),
+  });
 }
 
 function ping(client: Client, request: Request): void {

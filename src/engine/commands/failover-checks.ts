@@ -5,6 +5,7 @@ import { systemErrorText } from '../../base/platform/system-errors.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../../base/platform/temporary-paths.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
+import { writeMap } from '../../base/resp/reply-sink.js';
 import type { Client } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
 
@@ -39,9 +40,7 @@ export function replyWithChecks(client: Client, rest: readonly string[], trials:
         code: 'no-answer',
         reason: `no answer in ${limitMs} ms`,
       };
-      const fields = Object.entries({ subject: trial.subject, name: trial.name, code, reason });
-      reply.mapHeader(fields.length);
-      for (const word of fields.flat()) reply.bulk(word);
+      writeMap(reply, { subject: trial.subject, name: trial.name, code, reason });
     }
   };
   for (const trial of trials) {

@@ -1,6 +1,6 @@
 /** The MEMORY command: reports the memory use that the server has computed. */
 import { isWord } from '../../base/resp/ascii.js';
-import type { ReplySink } from '../../base/resp/reply-sink.js';
+import { writeMap, type ReplyMap } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { keyAt, type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
@@ -34,17 +34,12 @@ function usage(client: Client, request: Request): void {
   else reply.integer(entry.memoryBytes);
 }
 
-type Statistic =
-  | { readonly integer: number }
-  | { readonly double: number }
-  | { readonly map: readonly (readonly [string, Statistic])[] };
-
 function purge({ server, reply }: Client): void {
   server.compaction.purge();
   reply.ok();
 }
 
-function statistics(client: Client): (readonly [string, Statistic])[] {
+function statistics(client: Client): void {
   const { memory, keyspace, clients, platform, persistenceStatus } = client.server;
   const replication = client.server.replicationMemory();
   const scripts = client.server.scriptMemory();
@@ -56,59 +51,47 @@ function statistics(client: Client): (readonly [string, Statistic])[] {
   const overhead = Math.min(used, memory.startupBytes + keyspace.overheadBytes + client.server.scriptBytes());
   const dataset = used - overhead;
   const net = Math.max(1, used - memory.startupBytes);
-  const integer = (value: number): Statistic => ({ integer: value });
-  const double = (value: number): Statistic => ({ double: value });
-  return [
-    ['peak.allocated', integer(memory.peakBytes)],
-    ['total.allocated', integer(used)],
-    ['startup.allocated', integer(memory.startupBytes)],
-    ['replication.backlog', integer(replication.backlogBytes)],
-    ['clients.slaves', integer(replication.beyondBacklogBytes)],
-    ['clients.normal', integer(clients.outputBytes('normal') + clients.outputBytes('pubsub'))],
-    ['cluster.links', integer(linkBytes)],
-    ['aof.buffer', integer(persistenceStatus.aofBufferedBytes)],
-    ['lua.caches', integer(scripts.cachedScriptBytes)],
-    ['functions.caches', integer(scripts.functionBytes)],
-    ...keyspace.databases
-      .filter(({ size }) => size > 0)
-      .map(({ index, table }): [string, Statistic] => [
-        `db.${index}`,
-        {
-          map: [
-            ['overhead.hashtable.main', integer(table.overheadBytes - table.expiring.sizeBytes)],
-            ['overhead.hashtable.expires', integer(table.expiring.sizeBytes)],
-            ['overhead.hashtable.slot-to-keys', integer(0)],
-          ],
-        },
-      ]),
-    ['overhead.total', integer(overhead)],
-    ['keys.count', integer(keyCount)],
-    ['keys.bytes-per-key', integer(keyCount === 0 ? 0 : Math.floor(net / keyCount))],
-    ['dataset.bytes', integer(dataset)],
-    ['dataset.percentage', double(Math.min(100, (dataset * 100) / net))],
-    ['peak.percentage', double((used * 100) / memory.peakBytes)],
-    ['allocator.allocated', integer(used)],
-    ['allocator.active', integer(used)],
-    ['allocator.resident', integer(resident)],
-    ['allocator-fragmentation.ratio', double(1)],
-    ['allocator-fragmentation.bytes', integer(0)],
-    ['allocator-rss.ratio', double(resident / used)],
-    ['allocator-rss.bytes', integer(resident - used)],
-    ['rss-overhead.ratio', double(1)],
-    ['rss-overhead.bytes', integer(0)],
-    ['fragmentation', double(resident / used)],
-    ['fragmentation.bytes', integer(resident - used)],
-  ];
-}
-
-function writeStatistics(reply: ReplySink, entries: readonly (readonly [string, Statistic])[]): void {
-  reply.mapHeader(entries.length);
-  for (const [name, value] of entries) {
-    reply.bulk(name);
-    if ('integer' in value) reply.integer(value.integer);
-    else if ('double' in value) reply.double(value.double);
-    else writeStatistics(reply, value.map);
-  }
+  const double = (value: number) => () => client.reply.double(value);
+  const databases = keyspace.databases
+    .filter(({ size }) => size > 0)
+    .map(({ index, table }): [string, ReplyMap] => [
+      `db.${index}`,
+      {
+        'overhead.hashtable.main': table.overheadBytes - table.expiring.sizeBytes,
+        'overhead.hashtable.expires': table.expiring.sizeBytes,
+        'overhead.hashtable.slot-to-keys': 0,
+      },
+    ]);
+  writeMap(client.reply, {
+    'peak.allocated': memory.peakBytes,
+    'total.allocated': used,
+    'startup.allocated': memory.startupBytes,
+    'replication.backlog': replication.backlogBytes,
+    'clients.slaves': replication.beyondBacklogBytes,
+    'clients.normal': clients.outputBytes('normal') + clients.outputBytes('pubsub'),
+    'cluster.links': linkBytes,
+    'aof.buffer': persistenceStatus.aofBufferedBytes,
+    'lua.caches': scripts.cachedScriptBytes,
+    'functions.caches': scripts.functionBytes,
+    ...Object.fromEntries(databases),
+    'overhead.total': overhead,
+    'keys.count': keyCount,
+    'keys.bytes-per-key': keyCount === 0 ? 0 : Math.floor(net / keyCount),
+    'dataset.bytes': dataset,
+    'dataset.percentage': double(Math.min(100, (dataset * 100) / net)),
+    'peak.percentage': double((used * 100) / memory.peakBytes),
+    'allocator.allocated': used,
+    'allocator.active': used,
+    'allocator.resident': resident,
+    'allocator-fragmentation.ratio': double(1),
+    'allocator-fragmentation.bytes': 0,
+    'allocator-rss.ratio': double(resident / used),
+    'allocator-rss.bytes': resident - used,
+    'rss-overhead.ratio': double(1),
+    'rss-overhead.bytes': 0,
+    fragmentation: double(resident / used),
+    'fragmentation.bytes': resident - used,
+  });
 }
 
 function doctor(client: Client): void {
@@ -185,12 +168,7 @@ export const memoryCommand: CommandSpec = {
     subcommand('purge', 'Gives free memory back.', purge, {
       tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
     }),
-    subcommand(
-      'stats',
-      'Returns where memory goes.',
-      (client) => writeStatistics(client.reply, statistics(client)),
-      { tips: REPORT_TIPS },
-    ),
+    subcommand('stats', 'Returns where memory goes.', statistics, { tips: REPORT_TIPS }),
     subcommand('usage', 'Returns what a key and its value take.', usage, {
       syntax: 'key@0 [SAMPLES=count:integer]',
       arity: -3,

@@ -5,6 +5,7 @@
  */
 import type { BytesMap } from '../../base/resp/bytes-map.js';
 import { matchesGlob } from '../../base/resp/glob.js';
+import { writeBulks } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import {
@@ -70,8 +71,7 @@ function writeChannels(client: Client, args: string[], channels: BytesMap<Readon
   const names = [...channels.keys()].filter(
     (name) => (args.length < 3 || matchesGlob(args[2], name)) && shownSubscribers(client, channels, name) > 0,
   );
-  client.reply.arrayHeader(names.length);
-  for (const name of names) client.reply.bulk(name);
+  writeBulks(client.reply, names);
 }
 
 function writeCounts(client: Client, args: string[], channels: BytesMap<ReadonlySet<Client>>): void {

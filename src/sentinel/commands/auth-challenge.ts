@@ -1,4 +1,5 @@
 /** SENTINEL PROVE, with which another sentinel checks this one before it logs in (peer-authentication.ts). So it needs no login itself. */
+import { writeBulks } from '../../base/resp/reply-sink.js';
 import type { CommandSpec } from '../../engine/server/dispatch/command.js';
 import type { Sentinel } from '../sentinel.js';
 
@@ -15,8 +16,7 @@ export function proveSubcommand({ peerLogins }: Sentinel): CommandSpec {
       const [masterName, user, host, port, nonce] = request.texts(2);
       const digests = peerLogins.respondToChallenge({ masterName, user, host, port: Number(port), nonce });
       if (digests === null) return reply.error('ERR This sentinel does not announce that address');
-      reply.arrayHeader(digests.length);
-      for (const digest of digests) reply.bulk(digest);
+      writeBulks(reply, digests);
     },
   };
 }

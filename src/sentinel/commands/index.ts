@@ -1,4 +1,5 @@
 /** The commands that only a sentinel has: SENTINEL with its subcommands, and its own PUBLISH and ROLE. */
+import { writeBulks } from '../../base/resp/reply-sink.js';
 import { writeHelp } from '../../engine/commands/help.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandSpec } from '../../engine/server/dispatch/command.js';
@@ -85,9 +86,7 @@ export function sentinelCommandTable(
       handler: ({ reply }) => {
         reply.arrayHeader(2);
         reply.bulk('sentinel');
-        const names = masterNames();
-        reply.arrayHeader(names.length);
-        for (const name of names) reply.bulk(name);
+        writeBulks(reply, masterNames());
       },
     },
   ];

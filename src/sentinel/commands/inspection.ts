@@ -1,4 +1,5 @@
 /** Subcommands that only show state. */
+import { writeBulks, writeMap, writeMapEntries } from '../../base/resp/reply-sink.js';
 import { replyWithChecks } from '../../engine/commands/failover-checks.js';
 import { writeHistory } from '../../engine/commands/failover-history.js';
 import { formatTerm } from '../../failover/durable/term.js';
@@ -159,11 +160,7 @@ export function writeRanking(
         ['durable-failover-remarks', readiness.remarks.join('; ')],
       );
     }
-    reply.mapHeader(fields.length);
-    for (const [name, value] of fields) {
-      reply.bulk(name);
-      reply.bulk(value);
-    }
+    writeMapEntries(reply, fields);
   }
 }
 
@@ -188,21 +185,14 @@ function writeScripts({ reply }: Client, sentinel: Sentinel): void {
   const nowMs = sentinel.nowMs();
   reply.arrayHeader(sentinel.scripts.jobs.length);
   for (const { argv, running, dueMs, tries } of sentinel.scripts.jobs) {
-    reply.mapHeader(5);
-    reply.bulk('argv');
-    reply.arrayHeader(argv.length);
-    for (const arg of argv) reply.bulk(arg);
-    const fields: [string, string | number][] = [
-      ['flags', running === null ? 'scheduled' : 'running'],
-      ['pid', running?.pid ?? 0],
-      running === null
-        ? ['run-delay', Math.max(0, Math.round(dueMs - nowMs))]
-        : ['run-time', Math.round(nowMs - running.sinceMs)],
-      ['retry-num', tries],
-    ];
-    for (const [name, value] of fields) {
-      reply.bulk(name);
-      reply.bulk(String(value));
-    }
+    writeMap(reply, {
+      argv: () => writeBulks(reply, argv),
+      flags: running === null ? 'scheduled' : 'running',
+      pid: String(running?.pid ?? 0),
+      ...(running === null
+        ? { 'run-delay': String(Math.max(0, Math.round(dueMs - nowMs))) }
+        : { 'run-time': String(Math.round(nowMs - running.sinceMs)) }),
+      'retry-num': String(tries),
+    });
   }
 }

@@ -1,6 +1,7 @@
 /** FCALL, FCALL_RO and FUNCTION. */
 import { writeHelp } from '../../commands/help.js';
 import { matchesGlob } from '../../../base/resp/glob.js';
+import { writeBulks, writeMap, writeSimpleStrings, type ReplySink } from '../../../base/resp/reply-sink.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { RestorePolicy } from '../../server/function-libraries.js';
@@ -233,36 +234,24 @@ function list({ functions }: Scripting, { reply }: Client, request: Request): vo
       return;
     }
   }
-  const chosen: Library[] = [];
-  for (const library of functions.all()) {
-    if (pattern === null || matchesGlob(pattern, library.name, true)) chosen.push(library);
-  }
+  const chosen = [...functions.all()].filter(
+    ({ name }) => pattern === null || matchesGlob(pattern, name, true),
+  );
   reply.arrayHeader(chosen.length);
-  for (const library of chosen) writeLibrary({ reply }, library, withCode);
+  for (const library of chosen) writeLibrary(reply, library, withCode);
 }
 
-function writeLibrary({ reply }: Pick<Client, 'reply'>, library: Library, withCode: boolean): void {
-  reply.mapHeader(withCode ? 4 : 3);
-  reply.bulk('library_name');
-  reply.bulk(library.name);
-  reply.bulk('engine');
-  reply.bulk('LUA');
-  reply.bulk('functions');
-  reply.arrayHeader(library.functions.size);
-  for (const { name, description, flags } of library.functions.values()) {
-    reply.mapHeader(3);
-    reply.bulk('name');
-    reply.bulk(name);
-    reply.bulk('description');
-    if (description === null) reply.nullBulk();
-    else reply.bulk(description);
-    reply.bulk('flags');
-    reply.setHeader(flags.flags.length);
-    for (const flag of flags.flags) reply.simple(flag);
-  }
-  if (!withCode) return;
-  reply.bulk('library_code');
-  reply.bulk(library.source);
+function writeLibrary(reply: ReplySink, library: Library, withCode: boolean): void {
+  writeMap(reply, {
+    library_name: library.name,
+    engine: 'LUA',
+    functions: () => {
+      reply.arrayHeader(library.functions.size);
+      for (const { name, description, flags } of library.functions.values())
+        writeMap(reply, { name, description, flags: () => writeSimpleStrings(reply, flags.flags) });
+    },
+    library_code: withCode ? library.source : undefined,
+  });
 }
 
 function dump({ functions }: Scripting, { reply, server }: Client): void {
@@ -317,28 +306,14 @@ function statistics(scripting: Scripting, { reply, server }: Client): void {
     reply.error(server.suspension.busyText);
     return;
   }
-  reply.mapHeader(2);
-  reply.bulk('running_script');
-  if (running === null) reply.nullBulk();
-  else {
-    reply.mapHeader(3);
-    reply.bulk('name');
-    reply.bulk(running.options.name);
-    reply.bulk('command');
-    const { args } = running;
-    reply.arrayHeader(args.length);
-    for (const arg of args) reply.bulk(arg);
-    reply.bulk('duration_ms');
-    reply.integer(Math.round(running.elapsedMs));
-  }
-  reply.bulk('engines');
-  reply.mapHeader(1);
-  reply.bulk('LUA');
-  reply.mapHeader(2);
-  reply.bulk('libraries_count');
-  reply.integer(functions.libraryCount);
-  reply.bulk('functions_count');
-  reply.integer(functions.functionCount);
+  writeMap(reply, {
+    running_script: running && {
+      name: running.options.name,
+      command: () => writeBulks(reply, running.args),
+      duration_ms: Math.round(running.elapsedMs),
+    },
+    engines: { LUA: { libraries_count: functions.libraryCount, functions_count: functions.functionCount } },
+  });
 }
 
 function wrongArguments(subcommand: string): string {
