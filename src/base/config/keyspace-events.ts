@@ -47,15 +47,15 @@ const ALL = LETTERS.reduce((bits, [, bit]) => bits | bit, 0);
  */
 const UNSENT_LETTERS = [...'aocSTIV'].map((letter, index) => [letter, 1 << (20 + index)] as const);
 
-const BIT_OF_LETTER: ReadonlyMap<string, number> = new Map([
-  ...LETTERS,
-  ['A', ALL],
+const LETTERS_OUTSIDE_ALL: readonly (readonly [string, number])[] = [
   ['n', KeyspaceEvents.NewKey],
   ['K', KeyspaceEvents.Keyspace],
   ['E', KeyspaceEvents.Keyevent],
   ['m', KeyspaceEvents.KeyMiss],
   ...UNSENT_LETTERS,
-]);
+];
+
+const BIT_OF_LETTER: ReadonlyMap<string, number> = new Map([...LETTERS, ['A', ALL], ...LETTERS_OUTSIDE_ALL]);
 
 function parse(args: readonly string[]): Parsed<number> {
   let bits = 0;
@@ -70,16 +70,7 @@ function parse(args: readonly string[]): Parsed<number> {
 function format(bits: number): string {
   const lettersOf = (pairs: readonly (readonly [string, number])[]): string =>
     pairs.map(([letter, bit]) => ((bits & bit) !== 0 ? letter : '')).join('');
-  return (
-    ((bits & ALL) === ALL ? 'A' : lettersOf(LETTERS)) +
-    lettersOf([
-      ['n', KeyspaceEvents.NewKey],
-      ['K', KeyspaceEvents.Keyspace],
-      ['E', KeyspaceEvents.Keyevent],
-      ['m', KeyspaceEvents.KeyMiss],
-      ...UNSENT_LETTERS,
-    ])
-  );
+  return ((bits & ALL) === ALL ? 'A' : lettersOf(LETTERS)) + lettersOf(LETTERS_OUTSIDE_ALL);
 }
 
 /** The directive's value type: letters in the file, {@link KeyspaceEvents} bits as the value. */

@@ -71,8 +71,14 @@ class Parser {
   }
 
   private block(): Block {
-    const statements: Statement[] = [];
     this.scope.openBlock();
+    const statements = this.statements();
+    this.scope.closeBlock();
+    return statements;
+  }
+
+  private statements(): Block {
+    const statements: Statement[] = [];
     this.enter();
     while (!this.blockEnds()) {
       const statement = this.statement();
@@ -81,7 +87,6 @@ class Parser {
       if (statement.kind === 'return' || statement.kind === 'break') break;
     }
     this.leave();
-    this.scope.closeBlock();
     return statements;
   }
 
@@ -194,15 +199,7 @@ class Parser {
     lexer.next();
     scope.openBlock();
     this.loopDepth++;
-    this.enter();
-    const body: Statement[] = [];
-    while (!this.blockEnds()) {
-      const statement = this.statement();
-      body.push(statement);
-      this.accept(';');
-      if (statement.kind === 'return' || statement.kind === 'break') break;
-    }
-    this.leave();
+    const body = this.statements();
     this.loopDepth--;
     this.expectMatch('until', 'repeat', line);
     const condition = this.expression();
