@@ -57,34 +57,9 @@ export interface NodeFoundation {
   readonly isNew: boolean;
 }
 
-export interface NodeComponents {
-  readonly actions: ClusterActions;
-  readonly candidate: FailoverCandidate;
-  readonly committedSlots: CommittedSlots;
-  readonly disputes: SlotClaimConflicts;
-  readonly forcedSlots: ForcedSlotAssignment;
-  readonly shardRole: ShardRole;
-  readonly deadMasters: DeadMasterDetector;
-  readonly detector: FailureDetector;
-  readonly events: FailoverEventPublisher;
-  readonly switchover: ClusterSwitchover;
-  readonly lineage: DatasetLineage;
-  readonly failedNodeReaper: FailedNodeReaper;
-  readonly manualFailover: ManualFailover;
-  readonly membership: Membership;
-  readonly messenger: BusMessageSender;
-  readonly confirmation: SlotMoveCommitWaiter;
-  readonly openSlots: OpenSlots;
-  readonly slotRecovery: SlotRecovery;
-  readonly receiver: MessageReceiver;
-  readonly role: LocalRole;
-  readonly rediscovery: NodeRediscovery;
-  readonly slotMigrations: SlotMigrations;
-  readonly stallGuard: EventLoopStallGuard;
-  readonly state: StateMonitor;
-}
+export type NodeComponents = Readonly<ReturnType<typeof createNodeComponents>>;
 
-export function createNodeComponents(foundation: NodeFoundation): NodeComponents {
+export function createNodeComponents(foundation: NodeFoundation) {
   const { server, replication, persistence, context, bus, scheduler, isNew } = foundation;
   const { platform, keyspace, slotDeletion, pubsub, pause } = server;
   const { random } = platform;
@@ -290,7 +265,7 @@ export function createNodeComponents(foundation: NodeFoundation): NodeComponents
   role.onTakeOver = (hasShardData) => slotMigrations.takeOver(hasShardData);
   ownership.hasGranted = () => slotMigrations.hasGranted;
   manualFailover.isBlocked = () => slotMigrations.hasGranted;
-  const actions = new OperatorActions({
+  const actions: ClusterActions = new OperatorActions({
     history: events.history,
     records,
     server,
