@@ -62,10 +62,7 @@ export class FailoverEligibility {
 
   /** Whether another working replica has data of this shard, or has not been heard from since this process started. */
   private isDataElsewhere(master: KnownNode): boolean {
-    for (const node of master.replicas) {
-      if (node === this.context.view.myself || !node.isUsable) continue;
-      if (node.replicationOffset > 0 || node.dataReceivedMs === 0) return true;
-    }
-    return false;
+    const others = [...master.replicas].filter((node) => node !== this.context.view.myself && node.isUsable);
+    return others.some((node) => node.replicationOffset > 0 || node.dataReceivedMs === 0);
   }
 }

@@ -184,12 +184,9 @@ export class ClusterSwitchover implements SwitchoverStrategy {
     const { context, bus } = this.dependencies;
     const { view } = context;
     if (view.usesShardElections) return true;
-    let voters = 0;
-    for (const node of view.nodes) {
-      const isReachable = node === view.myself || bus.isConnectedTo(node);
-      if (isReachable && node.isMaster && node.slots.size > 0) voters++;
-    }
-    return voters >= majorityOf(view.size);
+    const voters = [...view.nodes].filter((node) => node.isMaster && node.slots.size > 0);
+    const reachable = voters.filter((node) => node === view.myself || bus.isConnectedTo(node));
+    return reachable.length >= majorityOf(view.size);
   }
 
   /** The working replica with the most data. In a durable shard it must be a member of the group. */

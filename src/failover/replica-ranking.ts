@@ -123,9 +123,7 @@ export function rankReplicas<Facts extends ReplicaFacts>(
  * give equal ranks; the random delay decides between them.
  */
 export function rankByOffset(localOffset: number, others: Iterable<number>): number {
-  let ahead = 0;
-  for (const offset of others) if (offset > localOffset) ahead++;
-  return ahead;
+  return [...others].filter((offset) => offset > localOffset).length;
 }
 
 function hasGroupData(replica: ReplicaFacts): boolean {

@@ -16,8 +16,7 @@ export class Reconfigurations {
   }
 
   get isAnyDone(): boolean {
-    for (const { stage } of this.#progress.values()) if (stage === 'done') return true;
-    return false;
+    return this.#progress.values().some(({ stage }) => stage === 'done');
   }
 
   /** When the earliest REPLICAOF that has had no effect times out; Infinity if none is pending. */

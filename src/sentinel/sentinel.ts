@@ -370,8 +370,7 @@ export class Sentinel implements InstanceWatcher {
 
   findMaster(host: string, port: number): MonitoredMaster | null {
     const wanted = this.resolver.known(host, port);
-    for (const master of this.masters.values()) if (master.findServer(wanted) === master) return master;
-    return null;
+    return this.masters.values().find((master) => master.findServer(wanted) === master) ?? null;
   }
 
   /** The name must not be in use. */

@@ -79,10 +79,9 @@ export class StaleInstanceReaper {
 
   recordAlias(master: MonitoredMaster, address: InstanceAddress, known: InstanceAddress): void {
     if (isNumericAddress(address.host) || address.host === known.host) return;
-    const aliases = this.aliases.get(master) ?? new Map<string, Alias>();
+    const aliases = this.aliases.getOrInsert(master, new Map());
     const name = joinHostPort(address.host, address.port);
     if (!aliases.has(name)) aliases.set(name, { address, sinceMs: this.sentinel.nowMs() });
-    this.aliases.set(master, aliases);
   }
 
   /** Whether this name has lately been that of a replica, and only its IP address says that it is a known server. */

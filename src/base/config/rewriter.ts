@@ -71,11 +71,7 @@ class OldFile {
 
   keep(line: string, option: string | null): void {
     if (line === REWRITE_SIGNATURE) this.isSigned = true;
-    if (option !== null) {
-      const positions = this.positionsOf.get(option);
-      if (positions === undefined) this.positionsOf.set(option, [this.lines.length]);
-      else positions.push(this.lines.length);
-    }
+    if (option !== null) this.positionsOf.getOrInsert(option, []).push(this.lines.length);
     this.lines.push(line);
   }
 

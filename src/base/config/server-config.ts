@@ -446,7 +446,7 @@ export class ServerConfig {
     done: (problem: string | null, culprit: string) => void,
   ): void {
     const changed = new Set(changes.map(({ name }) => name));
-    const concerned = this.appliers.filter(({ names }) => [...changed].some((name) => names.has(name)));
+    const concerned = this.appliers.filter(({ names }) => !names.isDisjointFrom(changed));
     const next = (index: number): void => {
       const entry = concerned[index];
       if (entry === undefined) {

@@ -149,8 +149,5 @@ function pinoLevel(level: LogLevel): string {
 }
 
 function hasOnlyBytes(text: string): boolean {
-  for (let index = 0; index < text.length; index++) {
-    if (text.charCodeAt(index) > 0xff) return false;
-  }
-  return true;
+  return !/[\u0100-\uffff]/.test(text);
 }

@@ -110,9 +110,7 @@ export const inspectionSubcommands: readonly ClusterSubcommand[] = [
 ];
 
 function nodesText(actions: ClusterActions, isTls: boolean): string {
-  let text = '';
-  for (const node of actions.view.nodes) text += `${lineOf(node, actions.view, isTls)}\n`;
-  return text;
+  return Array.from(actions.view.nodes, (node) => `${lineOf(node, actions.view, isTls)}\n`).join('');
 }
 
 function lineOf(node: KnownNode, view: ClusterView, isTls: boolean): string {

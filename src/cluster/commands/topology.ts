@@ -115,14 +115,8 @@ function writeShards(client: Client, context: SubcommandContext): void {
 
 /** Nodes that are known to be members, by the shard they belong to. */
 function shardsOf(view: ClusterView): KnownNode[][] {
-  const shards = new Map<string, KnownNode[]>();
-  for (const node of view.nodes) {
-    if (node.membership !== 'member') continue;
-    const nodes = shards.get(node.shardId);
-    if (nodes === undefined) shards.set(node.shardId, [node]);
-    else nodes.push(node);
-  }
-  return [...shards.values()];
+  const members = [...view.nodes].filter(({ membership }) => membership === 'member');
+  return [...Map.groupBy(members, ({ shardId }) => shardId).values()];
 }
 
 function writeShardsNode(client: Client, node: KnownNode, context: SubcommandContext): void {

@@ -84,13 +84,10 @@ function updateOrphans(view: ClusterView, nowMs: number): KnownNode[] {
 
 /** Only the replica with the smallest id moves, so that one moves at a time. */
 function hasSmallestId(view: ClusterView, maxReplicas: number): boolean {
-  for (const node of view.nodes) {
-    if (!node.isMaster || usableReplicas(node) !== maxReplicas) continue;
-    for (const replica of node.replicas) {
-      if (replica.health !== 'failed' && replica.id < view.myself.id) return false;
-    }
-  }
-  return true;
+  return [...view.nodes]
+    .filter((node) => node.isMaster && usableReplicas(node) === maxReplicas)
+    .flatMap((master) => [...master.replicas])
+    .every(({ health, id }) => health === 'failed' || id >= view.myself.id);
 }
 
 /**
@@ -99,7 +96,5 @@ function hasSmallestId(view: ClusterView, maxReplicas: number): boolean {
  */
 function usableReplicas(node: KnownNode): number {
   if (!node.isMaster || node.health === 'failed') return 0;
-  let count = 0;
-  for (const { health } of node.replicas) if (health !== 'failed') count++;
-  return count;
+  return [...node.replicas].filter(({ health }) => health !== 'failed').length;
 }

@@ -134,7 +134,7 @@ export class SlotMigrations {
 
   /** Ends all migrations away from this node that can still be ended. */
   cancel(): void {
-    for (const job of this.exports.slice().reverse()) job.cancel();
+    for (const job of this.exports.toReversed()) job.cancel();
   }
 
   /** Running and ended migrations, the latest first. */

@@ -203,8 +203,7 @@ export class ClusterView {
 
   /** Replicas can migrate only in a cluster that has some. */
   private get hasReplicas(): boolean {
-    for (const node of this.nodesById.values()) if (node.replicas.size > 0) return true;
-    return false;
+    return this.nodesById.values().some(({ replicas }) => replicas.size > 0);
   }
 
   /** Sets the master of a node; null: a master, or a replica whose master is unknown. The role does not change. */

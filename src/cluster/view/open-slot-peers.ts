@@ -22,12 +22,8 @@ export class OpenSlotPeers extends Map<Slot, KnownNode> {
 
   byPeer(slots: SlotSet): Map<KnownNode, SlotSet> {
     const shares = new Map<KnownNode, SlotSet>();
-    for (const [slot, peer] of this) {
-      if (!slots.has(slot)) continue;
-      const share = shares.get(peer) ?? new SlotSet();
-      share.add(slot);
-      shares.set(peer, share);
-    }
+    for (const [slot, peer] of this)
+      if (slots.has(slot)) shares.getOrInsertComputed(peer, () => new SlotSet()).add(slot);
     return shares;
   }
 

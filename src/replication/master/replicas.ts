@@ -50,10 +50,7 @@ export class Replicas {
   /** Finds a replica by its announced address. */
   find(host: string, port: number): ReplicaSession | null {
     const wanted = toLowerAscii(host);
-    for (const session of this.list) {
-      if (toLowerAscii(session.address) === wanted && session.port === port) return session;
-    }
-    return null;
+    return this.list.find((each) => toLowerAscii(each.address) === wanted && each.port === port) ?? null;
   }
 
   add(session: ReplicaSession): void {

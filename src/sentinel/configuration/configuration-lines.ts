@@ -1,5 +1,4 @@
 /** Builds the `sentinel ...` lines of a configuration file. Arguments with special characters are quoted. */
-import type { RewriteLine } from '../../base/config/directive.js';
 import type { OptionLines } from '../../base/config/rewriter.js';
 import { quoteArg } from '../../base/resp/ascii.js';
 import { defaultOptions, type MasterConfiguration, type SentinelConfiguration } from './configuration.js';
@@ -59,12 +58,10 @@ function addMasterLines(all: OptionLines[], master: MasterConfiguration): void {
   const { name, settings } = master;
   const quotedName = quotedArg(name);
   const add = (option: string, values: readonly (readonly (string | number | bigint)[])[]): void => {
-    const lines: RewriteLine[] = [];
-    for (const args of values) {
-      let text = `sentinel ${option} ${quotedName}`;
-      for (const each of args) text += ` ${quotedArg(each)}`;
-      lines.push({ text, force: true });
-    }
+    const lines = values.map((args) => ({
+      text: ['sentinel', option, quotedName, ...args.map((each) => quotedArg(each))].join(' '),
+      force: true,
+    }));
     all.push({ option: `sentinel ${option} ${name}`, lines });
   };
   add('monitor', [[master.host, master.port, settings.quorum]]);

@@ -39,11 +39,8 @@ export class LinkFactory {
 
   /** Called after a change of credentials. */
   reconnectPeers(): void {
-    const links = new Set<InstanceLink>();
-    for (const master of this.sentinel.masters.values()) {
-      for (const peer of master.peers.values()) links.add(peer.link);
-    }
-    for (const link of links) link.reconnect(0);
+    const peers = this.sentinel.masters.values().flatMap((master) => master.peers.values());
+    for (const link of new Set(peers.map((peer) => peer.link))) link.reconnect(0);
   }
 
   #open(

@@ -67,8 +67,7 @@ export class EmbeddedProcessTable implements Processes {
 
   /** Subscribes to signals that are sent with {@link deliver}. Those of the surrounding process do not reach it. */
   onSignal(signal: NodeJS.Signals, callback: () => void): () => void {
-    const listeners = this.listeners.get(signal) ?? new Set();
-    this.listeners.set(signal, listeners);
+    const listeners = this.listeners.getOrInsert(signal, new Set());
     const listener = (): void => callback();
     listeners.add(listener);
     return () => listeners.delete(listener);

@@ -65,8 +65,7 @@ export class ProcessTable implements Processes {
   }
 
   onSignal(signal: NodeJS.Signals, callback: () => void): () => void {
-    const listeners = this.listeners.get(signal) ?? new Set();
-    this.listeners.set(signal, listeners);
+    const listeners = this.listeners.getOrInsert(signal, new Set());
     const listener = (): void => callback();
     listeners.add(listener);
     return () => listeners.delete(listener);

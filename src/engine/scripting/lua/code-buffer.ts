@@ -67,12 +67,8 @@ export class CodeBuffer {
       : typeof value === 'string'
         ? safeKeyOf(`s${value}`)
         : value;
-    let index = this.constantIndexes.get(key);
-    if (index === undefined) {
-      index = this.constants.push(typeof value === 'string' ? interned(value) : value) - 1;
-      this.constantIndexes.set(key, index);
-    }
-    return ~index;
+    const add = (): number => this.constants.push(typeof value === 'string' ? interned(value) : value) - 1;
+    return ~this.constantIndexes.getOrInsertComputed(key, add);
   }
 
   /** Reserves the next free registers and returns the first. */

@@ -45,11 +45,7 @@ export class Heap {
 
   /** A constant number for an object, in place of the address that `tostring` shows in Lua. */
   addressOf(object: object): string {
-    let address = this.addresses.get(object);
-    if (address === undefined) {
-      address = this.lastAddress += 32;
-      this.addresses.set(object, address);
-    }
+    const address = this.addresses.getOrInsertComputed(object, () => (this.lastAddress += 32));
     return `0x${address.toString(16)}`;
   }
 }

@@ -68,9 +68,7 @@ export function readAclFile(text: string, name: string, context: RuleContext): A
 }
 
 export function writeAclFile(users: Iterable<User>): string {
-  let text = '';
-  for (const user of users) text += `user ${user.name} ${user.rules().join(' ')}\n`;
-  return text;
+  return Array.from(users, (user) => `user ${user.name} ${user.rules().join(' ')}\n`).join('');
 }
 
 /** Reads a line with quotes as syntax. Null if the line is invalid in this way, too. */

@@ -1,4 +1,5 @@
 /** WATCH: the watched keys of each client, and whether one of them has changed. */
+import { sum } from '../../../base/platform/arrays.js';
 import type { Database } from '../../../data/keyspace/database.js';
 import type { Entry } from '../../../data/keyspace/entry.js';
 import type { KeyTable } from '../../../data/keyspace/store/key-table.js';
@@ -54,9 +55,7 @@ export class WatchedKeys {
   private readonly byKey = new Map<Database, BytesMap<WatchedKey>>();
 
   get keyCount(): number {
-    let count = 0;
-    for (const keys of this.byKey.values()) count += keys.size;
-    return count;
+    return sum(this.byKey.values().map(({ size }) => size));
   }
 
   watch(client: Client, entry: Entry): void {

@@ -24,8 +24,7 @@ export async function encryptor(publicKeys: readonly string[]): Promise<Cipher> 
     // A dummy recipient captures the file key. It has no stanza, so it adds nothing to the header.
     encrypter.addRecipient({ wrapFileKey: (key) => (fileKeys.push(key), []) });
     const empty = new ReadableStream<Uint8Array>({ start: (controller) => controller.close() });
-    const parts: Uint8Array[] = [];
-    for await (const part of await encrypter.encrypt(empty)) parts.push(part);
+    const parts = await Array.fromAsync(await encrypter.encrypt(empty));
     const head = Buffer.concat(parts).subarray(0, -TAG_BYTES);
     return { head, payload: new Payload('encrypt', fileKeys[0], head.subarray(-NONCE_BYTES)) };
   };

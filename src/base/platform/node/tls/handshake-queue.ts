@@ -61,10 +61,8 @@ export class HandshakeQueue {
       this.start(begin);
       return;
     }
-    const sameHost = this.waiting.get(host);
-    if (sameHost === undefined)
-      this.waiting.set(host, { entries: [{ begin, dropIfClosed }], isNewestNext: false });
-    else sameHost.entries.push({ begin, dropIfClosed });
+    const sameHost = this.waiting.getOrInsert(host, { entries: [], isNewestNext: false });
+    sameHost.entries.push({ begin, dropIfClosed });
   }
 
   private get hasRoom(): boolean {

@@ -26,12 +26,7 @@ const sameContexts = new Map<string, WeakRef<SecureContext>>();
 
 /** @throws TlsError or Node's error if the settings cannot be used */
 export function secureContextOf(settings: TlsSettings): SecureContext {
-  let context = contexts.get(settings);
-  if (context === undefined) {
-    context = contextWith(settings);
-    contexts.set(settings, context);
-  }
-  return context;
+  return contexts.getOrInsertComputed(settings, contextWith);
 }
 
 /** Whether connections with the same settings exist, which proves that the settings are usable. */

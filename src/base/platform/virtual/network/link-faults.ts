@@ -94,5 +94,5 @@ export function toSet(names: Names): ReadonlySet<string> {
 }
 
 function setsAreEqual(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
-  return a.size === b.size && [...a].every((name) => b.has(name));
+  return a.size === b.size && a.isSubsetOf(b);
 }
