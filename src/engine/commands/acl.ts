@@ -12,7 +12,7 @@ import { acknowledgeChange } from '../server/administration-hooks.js';
 import type { Client } from '../server/clients/client.js';
 import {
   ACL_CATEGORIES,
-  type Command,
+  withSubcommands,
   type CommandFlag,
   type CommandHandler,
   type CommandSpec,
@@ -124,12 +124,9 @@ function listCategory(client: Client, request: Request): void {
     reply.error(`ERR Unknown category '${args[2]}'`);
     return;
   }
-  const names: string[] = [];
-  const collect = (command: Command): void => {
-    if (command.categories.has(category)) names.push(command.fullName);
-    for (const sub of command.subcommands?.values() ?? []) collect(sub);
-  };
-  for (const command of server.commands.all()) collect(command);
+  const names = withSubcommands(server.commands.all())
+    .filter(({ categories }) => categories.has(category))
+    .map(({ fullName }) => fullName);
   writeBulks(reply, names);
 }
 

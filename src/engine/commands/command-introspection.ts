@@ -5,9 +5,9 @@ import { matchesGlob } from '../../base/resp/glob.js';
 import { writeBulks, writeSimpleStrings } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import type { CommandTable } from '../server/dispatch/command-table.js';
 import {
   ACL_CATEGORIES,
+  withSubcommands,
   type Command,
   type CommandFlag,
   type CommandHandler,
@@ -51,11 +51,6 @@ function showDocs(client: Client, request: Request): void {
   writeCommandDocs(reply, wanted);
 }
 
-/** Commands and subcommands; each container comes before its subcommands. */
-function everyCommand(table: CommandTable): Command[] {
-  return [...table.all()].flatMap((command) => [command, ...(command.subcommands?.values() ?? [])]);
-}
-
 function listNames(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, server } = client;
@@ -66,7 +61,7 @@ function listNames(client: Client, request: Request): void {
   }
   writeBulks(
     reply,
-    everyCommand(server.commands)
+    withSubcommands(server.commands.all())
       .filter(filter)
       .map((command) => command.fullName),
   );

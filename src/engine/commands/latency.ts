@@ -5,7 +5,13 @@
 import type { ReplySink } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import type { Command, CommandFlag, CommandHandler, CommandSpec } from '../server/dispatch/command.js';
+import {
+  withSubcommands,
+  type Command,
+  type CommandFlag,
+  type CommandHandler,
+  type CommandSpec,
+} from '../server/dispatch/command.js';
 import { writeHelp } from './help.js';
 import { describeLatency, drawGraph } from './latency-report.js';
 
@@ -55,20 +61,12 @@ function doctor(client: Client): void {
   client.reply.verbatim('txt', describeLatency(events, thresholdMs > 0));
 }
 
-function withHistogram(commands: Iterable<Command>): Command[] {
-  return [...commands].flatMap((command) => [
-    ...(command.latency === null ? [] : [command]),
-    ...withHistogram(command.subcommands?.values() ?? []),
-  ]);
-}
-
 function histogram(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, server } = client;
   const named = args.slice(2).map((name) => server.commands.findFull(name));
-  const commands = withHistogram(
-    args.length === 2 ? server.commands.all() : named.filter((command) => command !== undefined),
-  );
+  const wanted = args.length === 2 ? server.commands.all() : named.filter((command) => command !== undefined);
+  const commands = withSubcommands(wanted).filter(({ latency }) => latency !== null);
   reply.mapHeader(commands.length);
   for (const command of commands) {
     reply.bulk(command.fullName);

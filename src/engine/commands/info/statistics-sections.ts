@@ -1,5 +1,5 @@
 /** INFO sections of counters: stats, commandstats, errorstats, latencystats, debug. */
-import type { Command } from '../../server/dispatch/command.js';
+import { withSubcommands } from '../../server/dispatch/command.js';
 import type { InfoSection, InfoWriter } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
 
@@ -102,13 +102,6 @@ export function debugSection({ statistics }: Server): InfoSection {
   };
 }
 
-function* everyCommand(commands: Iterable<Command>): Generator<Command> {
-  for (const command of commands) {
-    yield command;
-    yield* everyCommand(command.subcommands?.values() ?? []);
-  }
-}
-
 export function commandStatsSection(server: Server): InfoSection {
   return {
     name: 'commandstats',
@@ -116,7 +109,7 @@ export function commandStatsSection(server: Server): InfoSection {
     isDefault: false,
     inAll: true,
     write: (info) => {
-      for (const command of everyCommand(server.commands.all())) {
+      for (const command of withSubcommands(server.commands.all())) {
         const { calls, rejectedCalls, failedCalls } = command;
         if (calls === 0 && rejectedCalls === 0 && failedCalls === 0) continue;
         const usec = Math.round(command.microseconds);
@@ -153,7 +146,7 @@ export function latencyStatsSection(server: Server): InfoSection {
     write: (info) => {
       const { values } = server.config;
       if (!values['latency-tracking']) return;
-      for (const { fullName, latency } of everyCommand(server.commands.all())) {
+      for (const { fullName, latency } of withSubcommands(server.commands.all())) {
         if (latency === null) continue;
         const percentiles = values['latency-tracking-info-percentiles'].map(
           (percentile) =>

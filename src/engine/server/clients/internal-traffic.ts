@@ -6,7 +6,7 @@
  */
 import { FAILOVER_CHANNEL, INTERNAL_USER_PREFIX, PROXY_PING } from '../../../base/resp/well-known-names.js';
 import type { Request } from '../../../base/resp/request.js';
-import type { Command } from '../dispatch/command.js';
+import { withSubcommands, type Command } from '../dispatch/command.js';
 import { HELLO_CHANNEL } from '../hello-channel.js';
 import type { Server } from '../server.js';
 import { Statistics } from '../statistics/statistics.js';
@@ -32,8 +32,8 @@ export class InternalTraffic {
     const { commands, pubsub } = this.server;
     this.hiddenStatistics = new Statistics();
     pubsub.internalChannels = [HELLO_CHANNEL, FAILOVER_CHANNEL];
-    for (const command of MIXED_COMMANDS.flatMap((name) => commands.find(name) ?? []))
-      for (const each of [command, ...(command.subcommands?.values() ?? [])]) each.mayBeHidden = true;
+    const mixed = MIXED_COMMANDS.flatMap((name) => commands.find(name) ?? []);
+    for (const command of withSubcommands(mixed)) command.mayBeHidden = true;
   }
 
   get isManaged(): boolean {

@@ -2,7 +2,7 @@
 import type { Request } from '../../../base/resp/request.js';
 import { toLowerAscii } from '../../../base/resp/ascii.js';
 import { scratchBytesOf } from '../../../base/resp/buffer-operations.js';
-import { Command, type CommandSpec } from './command.js';
+import { Command, withSubcommands, type CommandSpec } from './command.js';
 
 /** A power of two, several times the number of commands. */
 const BUCKETS = 1024;
@@ -86,10 +86,7 @@ export class CommandTable {
   }
 
   resetStatistics(): void {
-    for (const command of this.commands.values()) {
-      command.resetStatistics();
-      for (const sub of command.subcommands?.values() ?? []) sub.resetStatistics();
-    }
+    for (const command of withSubcommands(this.all())) command.resetStatistics();
   }
 
   private setName(name: string, command: Command | null): void {

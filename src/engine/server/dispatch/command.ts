@@ -399,3 +399,8 @@ const GROUP_CATEGORY: Readonly<Record<string, AclCategory | undefined>> = {
   transactions: 'transaction',
   scripting: 'scripting',
 };
+
+/** Each command, followed by its subcommands. */
+export function withSubcommands(commands: Iterable<Command>): Command[] {
+  return [...commands].flatMap((command) => [command, ...(command.subcommands?.values() ?? [])]);
+}
