@@ -125,12 +125,8 @@ function configurationKey({ master, configEpoch }: SentinelResponse): string {
 function agreeing<Report extends { readonly response: SentinelResponse }>(
   reports: readonly Report[],
 ): Report[][] {
-  const byConfiguration = new Map<string, Report[]>();
-  for (const report of new Map(reports.map((each) => [each.response.id, each])).values()) {
-    const key = configurationKey(report.response);
-    byConfiguration.set(key, [...(byConfiguration.get(key) ?? []), report]);
-  }
-  return [...byConfiguration.values()];
+  const bySentinel = new Map(reports.map((each) => [each.response.id, each]));
+  return [...Map.groupBy(bySentinel.values(), ({ response }) => configurationKey(response)).values()];
 }
 
 /**

@@ -55,9 +55,8 @@ export class StatusConditionLog {
     const byKey = new Map(conditions.map((condition) => [keyOf(condition), condition]));
     for (const key of this.active.keys()) if (!byKey.has(key)) this.active.delete(key);
     for (const [key, condition] of byKey) {
-      const entry = this.active.get(key) ?? { sinceMs: nowMs, condition, logged: 'nothing' };
+      const entry = this.active.getOrInsert(key, { sinceMs: nowMs, condition, logged: 'nothing' });
       entry.condition = condition;
-      this.active.set(key, entry);
       const [noticeMs, warningMs] = DELAYS_MS[condition.kind];
       const hasLasted = (forMs: number): boolean => hasReached(this.deadlines, entry.sinceMs + forMs);
       const level = hasLasted(warningMs) ? 'warning' : hasLasted(noticeMs) ? 'notice' : 'nothing';

@@ -14,6 +14,6 @@ export function withValue(lines: readonly string[], directive: string, value: st
 }
 
 function lineWith(directive: string): RegExp {
-  const escaped = directive.split(' ').map((word) => word.replace(/[^\w-]/g, '\\$&'));
+  const escaped = directive.split(' ').map((word) => RegExp.escape(word));
   return new RegExp(`^\\s*${escaped.join('\\s+')}\\s+(.*?)\\s*$`, 'i');
 }

@@ -179,17 +179,14 @@ export function configuredValue({ changes, files }: ConfigLedger, directive: str
 export function recordedFile({ changes }: ConfigLedger, name: MemberName): Fingerprints | null {
   const change = changes.get(subjectOf('file', name));
   if (change?.overrides[0] !== HEADING) return null;
-  const file: Fingerprints =
-    recordedFiles.get(change) ??
+  return recordedFiles.getOrInsertComputed(change, () =>
     change.overrides
       .slice(1)
-      .map((line) => [line.slice(FINGERPRINT_LENGTH + 1), line.slice(0, FINGERPRINT_LENGTH)]);
-  recordedFiles.set(change, file);
-  return file;
+      .map((line) => [line.slice(FINGERPRINT_LENGTH + 1), line.slice(0, FINGERPRINT_LENGTH)]),
+  );
 }
 
 function lineIn(file: Fingerprints | null, subject: Subject): string | undefined {
   if (file === null) return undefined;
-  if (!indexes.has(file)) indexes.set(file, new Map(file));
-  return indexes.get(file)?.get(subject);
+  return indexes.getOrInsertComputed(file, () => new Map(file)).get(subject);
 }

@@ -139,9 +139,9 @@ export class Passwords {
         this.unusedSinceMs.delete(key);
         return false;
       }
-      if (!this.unusedSinceMs.has(key)) this.unusedSinceMs.set(key, nowMs);
+      const unusedSinceMs = this.unusedSinceMs.getOrInsert(key, nowMs);
       // The ledger entry of a new or reinstated password can arrive before the report of the member that has it.
-      return wasLocal || hasReached(this.deadlines, (this.unusedSinceMs.get(key) ?? nowMs) + PROPAGATION_MS);
+      return wasLocal || hasReached(this.deadlines, unusedSinceMs + PROPAGATION_MS);
     };
     return [
       ...localHashes

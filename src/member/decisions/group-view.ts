@@ -180,15 +180,9 @@ export class GroupView {
 }
 
 function participantsIn(contacts: Contacts, group: Group): Report[] {
-  const reports: Report[] = [];
-  for (const contact of contacts.values())
-    if (
-      contact.kind === 'answered' &&
-      contact.report.group?.id === group.id &&
-      contact.report.phase !== 'retired'
-    )
-      reports.push(contact.report);
-  return reports;
+  return [...contacts.values()]
+    .flatMap((contact) => (contact.kind === 'answered' ? [contact.report] : []))
+    .filter((report) => report.group?.id === group.id && report.phase !== 'retired');
 }
 
 /** These invariants hold for any input reports, so a peer cannot trigger an assertion. */

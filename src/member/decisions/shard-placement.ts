@@ -93,9 +93,5 @@ function chooseMasters(
 /** Returns the zone vertex of each machine. */
 function addZones(network: MinCostFlow, machines: readonly Machine[]): number[] {
   const vertices = new Map<string, number>();
-  return machines.map(({ zone }) => {
-    const vertex = vertices.get(zone) ?? network.addVertex();
-    vertices.set(zone, vertex);
-    return vertex;
-  });
+  return machines.map(({ zone }) => vertices.getOrInsertComputed(zone, () => network.addVertex()));
 }

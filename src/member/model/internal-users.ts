@@ -171,9 +171,7 @@ export class InternalUsers implements ProxyLogins {
 
   private digestOf(text: string): string {
     if (this.digests.size > MAX_CACHED_DIGESTS) this.digests.clear();
-    const digest = this.digests.get(text) ?? this.hash.sha256Hex(text);
-    this.digests.set(text, digest);
-    return digest;
+    return this.digests.getOrInsertComputed(text, () => this.hash.sha256Hex(text));
   }
 }
 

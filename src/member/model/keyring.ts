@@ -58,9 +58,7 @@ export function isLater(a: Keyring, b: Keyring): boolean {
 
 /** A short digest that identifies a keyring without revealing its secrets. */
 export function stampOf(hash: Hashing, keyring: Keyring): string {
-  const stamp = stamps.get(keyring) ?? hash.sha256Hex(`${textOf(keyring)} stamp`).slice(0, 16);
-  stamps.set(keyring, stamp);
-  return stamp;
+  return stamps.getOrInsertComputed(keyring, () => hash.sha256Hex(`${textOf(keyring)} stamp`).slice(0, 16));
 }
 
 /** The next keyring, for a new set of members. It starts a rotation if `offer` has a new secret. */

@@ -12,8 +12,7 @@ export class StatusConditionTimer<Subject extends string> {
       this.sinceMs.delete(subject);
       return false;
     }
-    const sinceMs = this.sinceMs.get(subject) ?? this.deadlines.monotonicMs();
-    this.sinceMs.set(subject, sinceMs);
+    const sinceMs = this.sinceMs.getOrInsertComputed(subject, () => this.deadlines.monotonicMs());
     return hasReached(this.deadlines, sinceMs + forMs);
   }
 

@@ -188,12 +188,10 @@ export class SentinelModel {
 
   private instanceOf(name: MemberName, kind: ComponentKind): MemberInstance {
     const instances = kind === 'server' ? this.servers : this.sentinels;
-    const instance = instances.get(name) ?? {
+    return instances.getOrInsertComputed(name, () => ({
       name,
       ...this.newInstance(addressOf(name, kind), kind, kind === 'server' ? '' : this.dependencies.idOf(name)),
-    };
-    instances.set(name, instance);
-    return instance;
+    }));
   }
 
   private newInstance(address: HostAndPort, kind: ComponentKind, id: string): SentinelInstance {

@@ -69,7 +69,6 @@ export function readAll(location: BackupLocation, name: string, range?: ByteRang
 }
 
 export async function joined(bytes: AsyncIterable<Buffer>): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of bytes) chunks.push(chunk);
+  const chunks = await Array.fromAsync(bytes);
   return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks);
 }

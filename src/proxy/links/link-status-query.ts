@@ -24,9 +24,7 @@ const inspectors = new WeakMap<ServerIncarnation, LinkStatusQuery>();
 
 /** Each server process has its own inspector, because client ids mean nothing to another process. */
 export function inspectorOf(context: ProxyContext, server: MonitoredServer): LinkStatusQuery {
-  const inspector = inspectors.get(server.incarnation) ?? new LinkStatusQuery(context, server);
-  inspectors.set(server.incarnation, inspector);
-  return inspector;
+  return inspectors.getOrInsertComputed(server.incarnation, () => new LinkStatusQuery(context, server));
 }
 
 export class LinkStatusQuery {

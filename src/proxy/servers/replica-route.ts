@@ -106,15 +106,12 @@ export class ReplicaRoute implements Route, ServerWatcher {
   }
 
   private replicaAt(address: HostAndPort): Replica {
-    const name = formatAddress(address);
-    const replica = this.replicas.get(name) ?? {
+    return this.replicas.getOrInsertComputed(formatAddress(address), () => ({
       server: new MonitoredServer(this.context, address, this.pollIntervalMs, this),
       isListed: true,
       completeAtMs: -Infinity,
       isFit: false,
-    };
-    this.replicas.set(name, replica);
-    return replica;
+    }));
   }
 
   private update(): void {

@@ -38,19 +38,10 @@ export async function moveSlotsAtomically(
   const { options } = session;
   // These options apply only to MIGRATE, so they select the key-by-key method.
   if (options.keysPerMigrate !== null || options.replaces) return moves;
-  const batches = new Map<string, NodeMove[]>();
-  for (const move of moves) {
-    const pair = `${move.source.id} ${move.target.id}`;
-    const same = batches.get(pair) ?? [];
-    same.push(move);
-    batches.set(pair, same);
-  }
+  const batches = Map.groupBy(moves, ({ source, target }) => `${source.id} ${target.id}`);
   const protocols = new Map<ClusterNode, Promise<string | null>>();
-  const protocolOf = (node: ClusterNode): Promise<string | null> => {
-    const known = protocols.get(node) ?? detectMigrationProtocol(node);
-    protocols.set(node, known);
-    return known;
-  };
+  const protocolOf = (node: ClusterNode): Promise<string | null> =>
+    protocols.getOrInsertComputed(node, detectMigrationProtocol);
   const left = await Promise.all(
     [...batches.values()].map(async (same) => {
       const [{ source, target }] = same as [NodeMove];

@@ -104,11 +104,8 @@ function findOpenSlots(cluster: Cluster, problem: (text: string) => void): numbe
 }
 
 function findUncoveredSlots(cluster: Cluster): number[] {
-  const slots: number[] = [];
-  for (let slot = 0; slot < SLOT_COUNT; slot++) {
-    if (!cluster.nodes.some((node) => node.slots.has(slot))) slots.push(slot);
-  }
-  return slots;
+  const all = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
+  return all.filter((slot) => !cluster.nodes.some((node) => node.slots.has(slot)));
 }
 
 /** A master that has keys of a slot counts as an owner as well. */

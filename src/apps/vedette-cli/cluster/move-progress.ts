@@ -58,9 +58,8 @@ export class MoveLines implements MoveProgress {
   }
 
   private add(move: SlotMove, text: string): Pending {
-    const pending = this.pending.get(move) ?? { text: '', isFinished: false };
+    const pending = this.pending.getOrInsert(move, { text: '', isFinished: false });
     pending.text += text;
-    this.pending.set(move, pending);
     this.print();
     return pending;
   }

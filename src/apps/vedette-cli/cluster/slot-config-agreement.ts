@@ -107,9 +107,7 @@ async function reportBrokenLinks({ report }: ClusterSession, nodes: readonly Clu
       const isBroken = !view.isConnected || view.flags.has('handshake');
       if (!isBroken || view.flags.has('myself')) continue;
       const key = `${view.address?.host}:${view.address?.port}@${view.busPort}`;
-      const record = broken.get(key) ?? { view, from: [] };
-      record.from.push(node.address);
-      broken.set(key, record);
+      broken.getOrInsert(key, { view, from: [] }).from.push(node.address);
     }
   }
   if (broken.size === 0) return;

@@ -65,12 +65,7 @@ export class SlotMover {
 
   /** Moves slots and updates the nodes' `slots`. @throws MoveFailed at the first slot that cannot be moved */
   async move(moves: readonly SlotMove[], progress: MoveProgress): Promise<void> {
-    const bySource = new Map<MovingNode, SlotMove[]>();
-    for (const move of moves) {
-      const same = bySource.get(move.source);
-      if (same === undefined) bySource.set(move.source, [move]);
-      else same.push(move);
-    }
+    const bySource = Map.groupBy(moves, (move) => move.source);
     const workers = await Promise.all(
       [...bySource].map(async ([source, same]) => {
         const queue = same.values();

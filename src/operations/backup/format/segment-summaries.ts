@@ -48,9 +48,7 @@ export function joinRanges(ranges: readonly StreamRange[]): StreamRange[] {
 /** The first sighting of each fork, oldest first. */
 export function distinctForks(forks: readonly Fork[]): Fork[] {
   const first = new Map<string, Fork>();
-  for (const fork of [...forks].sort((a, b) => a.atMs - b.atMs)) {
-    if (!first.has(fork.replid)) first.set(fork.replid, fork);
-  }
+  for (const fork of forks.toSorted((a, b) => a.atMs - b.atMs)) first.getOrInsert(fork.replid, fork);
   return [...first.values()];
 }
 

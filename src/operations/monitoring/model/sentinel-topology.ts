@@ -85,10 +85,8 @@ function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[
   const viewsOf = ({ masters }: InstanceResponse) => masters.filter(({ name }) => names.includes(name));
   const observations = new Map<string, SentinelObservation[]>();
   for (const { response } of responding.values()) {
-    for (const fields of viewsOf(response).flatMap(({ sentinels }) => sentinels)) {
-      const id = fields.get('runid') ?? '';
-      observations.set(id, [...(observations.get(id) ?? []), { fields, response }]);
-    }
+    for (const fields of viewsOf(response).flatMap(({ sentinels }) => sentinels))
+      observations.getOrInsert(fields.get('runid') ?? '', []).push({ fields, response });
   }
   const peerOf = (id: string, address: string, known: readonly SentinelObservation[]): Peer => {
     const reading = byAddress.get(address);
@@ -193,10 +191,8 @@ function groupOf(
   const isAliasOf = (fields: Fields, address: string): boolean =>
     fields.get('runid') === readings.byAddress.get(address)?.response?.id;
   for (const { sentinel, view } of watchers) {
-    for (const fields of isAlias(view.fields) ? view.replicas : [view.fields, ...view.replicas]) {
-      const observation = { fields, response: sentinel.response! };
-      observations.set(addressIn(fields), [...(observations.get(addressIn(fields)) ?? []), observation]);
-    }
+    for (const fields of isAlias(view.fields) ? view.replicas : [view.fields, ...view.replicas])
+      observations.getOrInsert(addressIn(fields), []).push({ fields, response: sentinel.response! });
   }
   // Sentinels do not list a replica with `replica-announced no`, nor any while the master refuses them.
   const hidden = [

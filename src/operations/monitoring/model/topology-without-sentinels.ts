@@ -43,10 +43,9 @@ export function rememberedTopology(readings: Readings): Topology | null {
     const latest = memories.find(({ view }) => view.name === name);
     if (latest === undefined) return [];
     const { view } = latest;
-    const voters = [latest.address, ...view.sentinels.map((fields) => addressIn(fields))].map((address) => {
-      if (!sentinels.has(address)) sentinels.set(address, serverOf(readings, address, []));
-      return sentinels.get(address)!;
-    });
+    const voters = [latest.address, ...view.sentinels.map((fields) => addressIn(fields))].map((address) =>
+      sentinels.getOrInsertComputed(address, () => serverOf(readings, address, [])),
+    );
     const servers = [
       ...new Set([view.master, ...[view.fields, ...view.replicas].map((each) => addressIn(each))]),
     ].map((address) => serverOf(readings, address, []));

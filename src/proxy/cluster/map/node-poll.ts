@@ -33,14 +33,13 @@ export class NodePoll {
   request(address: HostAndPort, callback?: (response: PollResult) => void): void {
     const { platform, credentials } = this.context;
     const name = formatAddress(address);
-    const node = this.nodes.get(name) ?? {
+    const node = this.nodes.getOrInsertComputed(name, () => ({
       query: new ClusterQuery(platform, address, credentials, TIMEOUT_MS),
       isAwaited: false,
       failures: 0,
       retryAtMs: 0,
       callbacks: [],
-    };
-    this.nodes.set(name, node);
+    }));
     if (callback !== undefined) node.callbacks.push(callback);
     if (node.isAwaited || (node.callbacks.length === 0 && platform.clock.monotonicMs() < node.retryAtMs))
       return;

@@ -25,17 +25,10 @@ interface Affinity {
 }
 
 export function affinityOf(nodes: readonly AffinityNode[]): Affinity {
-  const groups = new Map<string, Map<AffinityNode, AffinityNode[]>>();
-  for (const node of nodes) {
-    const onHost = groups.get(node.host) ?? new Map<AffinityNode, AffinityNode[]>();
-    groups.set(node.host, onHost);
-    const related = onHost.get(node.master) ?? [];
-    onHost.set(node.master, [...related, node]);
-  }
   let score = 0;
   const offenders: AffinityNode[] = [];
-  for (const onHost of groups.values()) {
-    for (const [master, related] of onHost) {
+  for (const onHost of Map.groupBy(nodes, (node) => node.host).values()) {
+    for (const [master, related] of Map.groupBy(onHost, (node) => node.master)) {
       if (related.length < 2) continue;
       score += related.includes(master) ? WITH_MASTER_PENALTY * (related.length - 1) : related.length;
       offenders.push(related.find((node) => node !== master)!);

@@ -56,13 +56,7 @@ export function allocate<Node extends Located>(
 
 /** Takes one node of each host in turn. The hosts are in the order of their first nodes. */
 export function interleaveByHost<Node extends Located>(nodes: readonly Node[]): Node[] {
-  const byHost = new Map<string, Node[]>();
-  for (const node of nodes) {
-    const group = byHost.get(node.host);
-    if (group === undefined) byHost.set(node.host, [node]);
-    else group.push(node);
-  }
-  const groups = [...byHost.values()];
+  const groups = [...Map.groupBy(nodes, (node) => node.host).values()];
   const rounds = maxOf(
     groups.map((group) => group.length),
     0,

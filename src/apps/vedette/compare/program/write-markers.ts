@@ -85,16 +85,10 @@ function reasonUnchecked(
  * sends these bytes routinely, as in a loop of INCR, which shows in more than one acknowledgement.
  */
 function repeatsAmong(writes: readonly Write[], survivors: ReadonlySet<Write>): LoadReport['repeats'] {
-  const alike = new Map<string, Write[]>();
-  for (const write of writes) {
-    if (write.digest === null || write.reply === 'error') continue;
-    const group = alike.get(write.digest);
-    if (group === undefined) alike.set(write.digest, [write]);
-    else group.push(write);
-  }
+  const comparable = writes.filter(({ digest, reply }) => digest !== null && reply !== 'error');
   let [count, possible] = [0, 0];
   let command: string | undefined;
-  for (const group of alike.values()) {
+  for (const group of Map.groupBy(comparable, ({ digest }) => digest).values()) {
     const runs = group.filter((write) => survivors.has(write));
     const repeats = runs.slice(0, -1).filter(({ reply }) => reply === null).length;
     if (group.slice(0, -1).some(({ reply }) => reply === 'success')) possible += repeats;

@@ -92,15 +92,12 @@ export function activitiesOf({ command, keyPrefix }: Operation): string[] {
 export function writesBefore(operations: readonly Operation[], faultMs: number): Map<string, number[]> {
   const writes = operations.filter((each) => writtenTo(each) !== null && each.endMs <= faultMs);
   const prefixes = new Map<string | undefined, Set<string | undefined>>();
-  for (const { command, keyPrefix } of writes)
-    prefixes.set(command, (prefixes.get(command) ?? new Set<string | undefined>()).add(keyPrefix));
+  for (const { command, keyPrefix } of writes) prefixes.getOrInsert(command, new Set()).add(keyPrefix);
   const times = new Map<string, number[]>();
   for (const write of writes) {
     const count = prefixes.get(write.command)!.size > MAX_KEY_PREFIXES ? 1 : Infinity;
-    for (const activity of activitiesOf(write).slice(0, count)) {
-      if (!times.has(activity)) times.set(activity, []);
-      times.get(activity)!.push(write.endMs);
-    }
+    for (const activity of activitiesOf(write).slice(0, count))
+      times.getOrInsert(activity, []).push(write.endMs);
   }
   return times;
 }

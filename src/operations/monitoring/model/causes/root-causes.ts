@@ -77,8 +77,8 @@ function folded(drafts: readonly CauseDraft[]): CauseDraft[] {
   const effects = new Map<CauseDraft, CauseDraft[]>();
   for (const draft of drafts) {
     for (const root of new Set(rootsOf(draft, []))) {
-      if (!effects.has(root)) effects.set(root, []);
-      if (root !== draft) effects.get(root)!.push(draft);
+      const own = effects.getOrInsert(root, []);
+      if (root !== draft) own.push(draft);
     }
   }
   // Findings that differ only in their members must stay alike, so all of them get the effects of each.

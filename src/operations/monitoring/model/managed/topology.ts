@@ -42,10 +42,8 @@ export function topologyOf(group: ReportedGroup, readings: Readings): Topology {
 /** An instance that appears several times in the topology stays one object. */
 function withMemberNames(topology: Topology, group: ReportedGroup): Topology {
   const renamed = new Map<Peer, Peer>();
-  const named = <Instance extends Peer>(instance: Instance, name: string): Instance => {
-    if (!renamed.has(instance)) renamed.set(instance, { ...instance, name });
-    return renamed.get(instance) as Instance;
-  };
+  const named = <Instance extends Peer>(instance: Instance, name: string): Instance =>
+    renamed.getOrInsertComputed(instance, () => ({ ...instance, name })) as Instance;
   const port = (each: Peer): Peer => named(each, group.nameAt(splitAddress(each.address), 'sentinel'));
   const server = <Instance extends Server>(each: Instance, ifLost = 'a lost server'): Instance =>
     named(each, hasAddress(each) ? nameOfServer(group, each) : ifLost);
