@@ -5,6 +5,7 @@
  *
  * The sidecar switches to another dataset only with an operator's consent, because the members may have started without their volumes.
  */
+import { maxOf } from '../base/platform/arrays.js';
 import type { Credentials } from '../client/credentials.js';
 import type { Timer } from '../base/platform/platform.js';
 import { bytesFromText } from '../base/resp/ascii.js';
@@ -313,10 +314,8 @@ export class SidecarProxy {
   }
 
   private updateReadiness(routings: readonly Routing[]): void {
-    const graceMs = routings.reduce(
-      (maxMs, { downAfterMs }) => Math.max(maxMs, downAfterMs + FAILOVER_MARGIN_MS),
-      ISOLATED_PROXY_MS,
-    );
+    const failoversMs = routings.map(({ downAfterMs }) => downAfterMs + FAILOVER_MARGIN_MS);
+    const graceMs = maxOf(failoversMs, ISOLATED_PROXY_MS);
     const serves = this.proxy.isReady;
     const isOverdue = this.conditionTimer.hasHeld('no master', !serves, graceMs);
     this.isReady = serves || (this.isReady && !isOverdue);

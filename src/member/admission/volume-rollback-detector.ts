@@ -7,6 +7,7 @@
  * higher generation than the volume has, the volume has lost data. A crash cannot cause a false alarm.
  */
 import { dirname, join } from 'node:path';
+import { maxOf } from '../../base/platform/arrays.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
@@ -97,11 +98,9 @@ export class VolumeRollbackDetector {
   }
 
   private rememberedBy(contacts: Contacts): number {
-    return [...contacts.values()].reduce(
-      (highest, contact) =>
-        Math.max(highest, contact.kind === 'answered' ? (contact.rememberedGeneration ?? 0) : 0),
-      0,
-    );
+    const answered = [...contacts.values()].filter((contact) => contact.kind === 'answered');
+    const generations = answered.map((contact) => contact.rememberedGeneration ?? 0);
+    return maxOf(generations, 0);
   }
 
   private raise(memberId: string, generation: number): void {

@@ -2,6 +2,7 @@
  * Whether data fit on a machine. A machine has a *budget*, which is its `maxmemory`. Each of its servers has a *limit*, which is
  * its share of that budget. Pure.
  */
+import { minOf } from '../../base/platform/arrays.js';
 import { formatBytes } from '../../base/text/format.js';
 import { hostsOf, shardedLayoutOf, type NamedShard, type ShardedLayout } from '../model/shard-layout.js';
 import { dataMembers, type MemberName } from '../model/member-list.js';
@@ -49,10 +50,7 @@ function currentLimitOn(
 
 /** The lowest limit that a server of this shard has, or would have, on any machine; 0 if one is unknown. */
 export function minLimitOf({ groupView, shard }: LocalGroupView): number {
-  return dataMembers(groupView.list).reduce(
-    (lowest, name) => Math.min(lowest, currentLimitOn(groupView, shard, name) ?? 0),
-    Infinity,
-  );
+  return minOf(dataMembers(groupView.list).map((name) => currentLimitOn(groupView, shard, name) ?? 0));
 }
 
 /** Whether the shard's data exceed the local server's memory limit. A full cache, which stays near its limit, does not. */

@@ -1,4 +1,5 @@
 /** The points in time that an archive can restore. Pure. */
+import { maxOf } from '../../../base/platform/arrays.js';
 import { ReplicationHistoryTree, type ArchiveContents } from './replication-history-tree.js';
 import type { Mark, Span } from './types.js';
 
@@ -35,11 +36,10 @@ export function restorableSpans(
 ): RestorableSpan[] {
   return contents.summaries.flatMap(({ spans }) =>
     spans.flatMap((span) => {
-      const basedAtMs = span.ends.reduce(
-        (latest, end) =>
-          Math.max(latest, histories.basesOf(histories.surviving(end)).at(0)?.atMs ?? Infinity),
-        0,
+      const basesMs = span.ends.map(
+        (end) => histories.basesOf(histories.surviving(end)).at(0)?.atMs ?? Infinity,
       );
+      const basedAtMs = maxOf(basesMs, 0);
       return basedAtMs > span.toMs ? [] : [{ ...span, basedAtMs, fromMs: Math.max(span.fromMs, basedAtMs) }];
     }),
   );

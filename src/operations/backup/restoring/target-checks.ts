@@ -1,4 +1,5 @@
 /** The checks before a restore changes anything: the dataset is intact, and the masters can hold it. */
+import { minOf } from '../../../base/platform/arrays.js';
 import { keyCountIn, keyCountsIn, type InfoFields } from '../../../client/info.js';
 import { FENCE } from '../../../instance/administration/unsafe-config-values.js';
 import { counted, formatBytes } from '../../../base/text/format.js';
@@ -239,10 +240,7 @@ export async function checkWritable({ link, slot }: Master): Promise<void> {
 /** The masters' size limits, as far as they reveal them. */
 export async function sizeLimitsOf(masters: TargetMasters): Promise<SizeLimits> {
   const lowest = async (name: string): Promise<number> =>
-    (await masters.each(({ link }) => settingOf(link, name))).reduce(
-      (a, b) => Math.min(a, b || Infinity),
-      Infinity,
-    );
+    minOf((await masters.each(({ link }) => settingOf(link, name))).map((limit) => limit || Infinity));
   const argumentBytes = await lowest('proto-max-bulk-len');
   // The input buffer also holds the commands that follow.
   return {

@@ -1,4 +1,6 @@
 /** Derives from the facts what will not work. Pure. */
+import type { InfoFields } from '../../../client/info.js';
+import { minOf, sum } from '../../../base/platform/arrays.js';
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { formatAddress } from '../../../client/address.js';
@@ -70,19 +72,12 @@ const QUEUE_KEY = /^(bull:[^:]+):|^(.+):stalled-check$/;
 export function dataBytesOf({ infos }: Facts): number | null {
   if (!infos.every((info) => info.has('used_memory'))) return null;
   const overhead = ['used_memory_startup', 'mem_replication_backlog', 'mem_clients_normal'];
-  return infos.reduce(
-    (sum, info) =>
-      sum +
-      Math.max(
-        0,
-        overhead.reduce((rest, name) => rest - Number(info.get(name) ?? 0), countedBytes(info)),
-      ),
-    0,
-  );
+  const overheadOf = (info: InfoFields): number => sum(overhead.map((name) => Number(info.get(name) ?? 0)));
+  return sum(infos.map((info) => Math.max(0, countedBytes(info) - overheadOf(info))));
 }
 
 export function keyCountOf({ keys }: Facts): number {
-  return keys.reduce((sum, { total }) => sum + total, 0);
+  return sum(keys.map(({ total }) => total));
 }
 
 function finding(severity: Finding['severity'], code: Finding['code'], text: string): Finding {
@@ -189,10 +184,7 @@ const commandUse: Rule = function* ({ commands, infos, target }) {
   const names = lacking.map(({ name, calls }) => `${shownCommand(name)} (${counted(calls, 'call')})`);
   if (names.length > 0)
     yield finding('warning', 'commands', `Clients use commands that Vedette lacks: ${names.join(', ')}.`);
-  const uptimeMs = infos.reduce(
-    (min, info) => Math.min(min, 1000 * Number(info.get('uptime_in_seconds'))),
-    Infinity,
-  );
+  const uptimeMs = 1000 * minOf(infos.map((info) => Number(info.get('uptime_in_seconds'))));
   const period = Number.isNaN(uptimeMs)
     ? 'an unknown period'
     : `at most the last ${formatDuration(uptimeMs)}`;

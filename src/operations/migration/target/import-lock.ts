@@ -1,4 +1,5 @@
 /** The right of one process to write into the target. A later claim ends the earlier one, so two processes never interleave. */
+import { sum } from '../../../base/platform/arrays.js';
 import { encodeCommands } from '../../../base/resp/command-writer.js';
 import {
   cleared,
@@ -63,9 +64,8 @@ export class ImportLock {
     const id =
       (state.first.phase === 'importing' ? state.first.id : undefined) ?? platform.random.hex(ID_LENGTH);
     const changes: MigrationRecord = { phase: 'importing', writer: this.writer, batch: '0', id };
-    const existingKeys = state.records.reduce(
-      (sum, { phase, keys }) => sum + (phase === 'importing' ? 0 : Number(keys)),
-      0,
+    const existingKeys = sum(
+      state.records.map(({ phase, keys }) => (phase === 'importing' ? 0 : Number(keys))),
     );
     if (existingKeys > 0)
       refuse(`The target has ${counted(existingKeys, 'key')}, and a migration needs an empty one.`);
