@@ -6,39 +6,29 @@ import {
   changesLineFields,
   parseChangesFile,
   type ChangesFile,
-  type ChangesLine,
 } from '../../instance/administration/config-changes-file.js';
-import {
-  assignmentShape,
-  positionShape,
-  type Assignment,
-  type LedgerPosition,
-} from '../../instance/administration/config-changes.js';
+import { assignmentShape, positionShape } from '../../instance/administration/config-changes.js';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import type { Logger } from '../../base/log/logger.js';
-import type { Shape } from '../../base/platform/json-schemas.js';
+import type { Shaped } from '../../base/platform/json-schemas.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/backup-storage.js';
 import { ServeError } from '../model/errors.js';
-import { passwordsShape, type PasswordRecord } from '../model/config-ledger-messages.js';
+import { passwordsShape } from '../model/config-ledger-messages.js';
 
 /** The ledger's file is rewritten when it has doubled, which amortizes the cost, but not before it reaches this size. */
 const MIN_REWRITE_BYTES = 64 * 1024;
 
 /** One line of the ledger's file. Each line after the first omits the fields that have not changed. */
-export interface LedgerLine extends ChangesLine {
-  readonly passwords?: readonly PasswordRecord[];
-  readonly files?: readonly Assignment[] | null;
-  readonly cursors?: readonly (readonly [member: string, LedgerPosition])[];
-}
-
-const lineShape: Shape<LedgerLine> = v.object({
+const lineShape = v.object({
   ...changesLineFields,
   passwords: v.optional(passwordsShape),
   files: v.nullish(v.array(assignmentShape)),
+  /** The cursor in the ledger of each member. */
   cursors: v.optional(v.array(v.strictTuple([v.string(), positionShape]))),
 });
+export type LedgerLine = Shaped<typeof lineShape>;
 
 type WriteCallback = (isWritten: boolean) => void;
 

@@ -13,7 +13,7 @@
  * - `load-failure.txt`: why the server could not load its data.
  */
 import * as v from 'valibot';
-import { count, hex, parseJson, type Shape } from '../../base/platform/json-schemas.js';
+import { count, hex, parseJson, type Shaped } from '../../base/platform/json-schemas.js';
 import { dirname, join } from 'node:path';
 import type { Logger } from '../../base/log/logger.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
@@ -30,16 +30,10 @@ import {
 } from '../model/dataset-identity.js';
 import { firstKeyring, keyringShape, type Keyring } from '../model/keyring.js';
 import { ServeError } from '../model/errors.js';
-import {
-  layoutVoteShape,
-  shardIdFields,
-  shardName,
-  type LayoutVote,
-  type ShardId,
-} from '../model/shard-layout.js';
+import { layoutVoteShape, shardIdFields, shardName, type ShardId } from '../model/shard-layout.js';
 import { isSharded, memberName, type MemberName } from '../model/member-list.js';
 import { isEntireDiskFailing } from './disk-check.js';
-import { groupShape, type Group } from '../model/status-report.js';
+import { groupShape } from '../model/status-report.js';
 import type { MemberSettings } from '../model/settings.js';
 import { savedMaster } from './saved-configuration.js';
 import { RETRY_MS } from '../timeouts.js';
@@ -48,59 +42,38 @@ import { ServerFiles, textIn } from './server-files.js';
 const FORMAT = 1;
 
 /** The content of `member/member.json`. */
-export interface MemberState {
-  readonly format: number;
-  readonly id: string;
-  /** The name under which the group knows this member. */
-  readonly name: MemberName;
-  /** The group's secret. Before the group is formed it is this member's proposal. */
-  readonly secret: string;
-  /** Absent until the members have recorded their names in a keyring. Its secret equals `secret`, which earlier releases read. */
-  readonly keyring?: Keyring;
-  readonly group: Group | null;
-  /** The dataset's identity. Absent while the dataset is still on the branch that its founding started. */
-  readonly identity?: GroupIdentity;
-  /** This member has founded the group, and its server has not been the master yet. */
-  readonly isFounding: boolean;
-  /** An earlier release has completed a migration from another server into this directory. */
-  readonly hasMovedIn: boolean;
-  /** All listed members have had this member in their lists. Only after that does a list without this member mean that it must leave. */
-  readonly wasListed: boolean;
-  /** The member has left the group, and starts no component until another member lists it again. */
-  readonly hasLeft?: boolean;
-  /** In a cluster: the node has owned slots, or has replicated from a master. */
-  readonly wasPlaced: boolean;
-  /** The last list with which the member has worked, and the addresses of its machine. Absent in 0.2.0. */
-  readonly names?: readonly MemberName[];
-  readonly machineAddresses?: readonly string[];
-  /** The name before the last renaming or separation. */
-  readonly formerName?: MemberName;
-  /** With `--shards`: the shards whose directories this member has created. */
-  readonly shards?: readonly HostedShard[];
-  readonly layoutVote?: LayoutVote;
-}
-
-export interface HostedShard extends ShardId, Pick<MemberState, 'wasPlaced'> {}
-
-const stateShape: Shape<MemberState> = v.object({
+const stateShape = v.object({
   format: count,
   id: hex,
+  /** The name under which the group knows this member. */
   name: memberName,
+  /** The group's secret. Before the group is formed it is this member's proposal. */
   secret: hex,
+  /** Absent until the members have recorded their names in a keyring. Its secret equals `secret`, which earlier releases read. */
   keyring: v.optional(keyringShape),
+  /** The member has left the group, and starts no component until another member lists it again. */
   hasLeft: v.optional(v.boolean()),
   group: v.nullable(groupShape),
+  /** The dataset's identity. Absent while the dataset is still on the branch that its founding started. */
   identity: v.optional(groupIdentityShape),
+  /** This member has founded the group, and its server has not been the master yet. */
   isFounding: v.boolean(),
+  /** An earlier release has completed a migration from another server into this directory. */
   hasMovedIn: v.boolean(),
+  /** All listed members have had this member in their lists. Only after that does a list without this member mean that it must leave. */
   wasListed: v.boolean(),
+  /** In a cluster: the node has owned slots, or has replicated from a master. */
   wasPlaced: v.boolean(),
+  /** The last list with which the member has worked, and the addresses of its machine. Absent in 0.2.0. */
   names: v.optional(v.array(memberName)),
   machineAddresses: v.optional(v.array(v.string())),
+  /** The name before the last renaming or separation. */
   formerName: v.optional(memberName),
+  /** With `--shards`: the shards whose directories this member has created. */
   shards: v.optional(v.array(v.object({ wasPlaced: v.boolean(), ...shardIdFields }))),
   layoutVote: v.optional(layoutVoteShape),
 });
+export type MemberState = Shaped<typeof stateShape>;
 
 export class MemberDirectory extends ServerFiles {
   onSaved: (() => void) | null = null;

@@ -1,31 +1,29 @@
 /** The users and settings of a group, as members and the operator's commands exchange them. */
 import * as v from 'valibot';
-import { changesShape, type Changes } from '../../instance/administration/config-changes.js';
-import { count, hex, type Shape } from '../../base/platform/json-schemas.js';
+import { changesShape } from '../../instance/administration/config-changes.js';
+import { count, hex, type Shaped } from '../../base/platform/json-schemas.js';
 
-export interface PasswordRecord {
-  readonly hash: string;
+const passwordShape = v.object({
+  hash: hex,
   /** Odd while the password is in use, and even while it is retired. The higher version wins. */
-  readonly version: number;
-}
+  version: count,
+});
+export type PasswordRecord = Shaped<typeof passwordShape>;
+export const passwordsShape = v.array(passwordShape);
 
 /** The part of the ledger that members exchange. */
-export interface SharedLedger {
-  readonly changes: Changes;
-  /** Sorted by hash. */
-  readonly passwords: readonly PasswordRecord[];
-}
-
-export const passwordsShape = v.array(v.object({ hash: hex, version: count }));
-export const sharedLedgerShape: Shape<SharedLedger> = v.object({
+export const sharedLedgerShape = v.object({
   changes: changesShape,
+  /** Sorted by hash. */
   passwords: passwordsShape,
 });
+export type SharedLedger = Shaped<typeof sharedLedgerShape>;
 
 /** One change as `vedette group changes` shows it. Its fields are Unicode text, and not bytes. */
-export interface ListedChange {
-  readonly subject: string;
-  readonly value: string;
+export const listedChangeShape = v.object({
+  subject: v.string(),
+  value: v.string(),
   /** The value in `--config`; null if that file has no such line. */
-  readonly inFile: string | null;
-}
+  inFile: v.nullable(v.string()),
+});
+export type ListedChange = Shaped<typeof listedChangeShape>;

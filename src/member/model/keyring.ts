@@ -5,41 +5,31 @@
  * all log in with it (`switched`), and none accepts the old one (`settled`). Members adopt the latest keyring that they see.
  */
 import * as v from 'valibot';
-import { count, hex, type Shape } from '../../base/platform/json-schemas.js';
+import { count, hex, type Shaped } from '../../base/platform/json-schemas.js';
 import type { Hashing } from '../../base/platform/platform.js';
 import { memberName, type MemberName } from './member-list.js';
 
 export const STEPS = ['settled', 'offered', 'switched'] as const;
 export type Step = (typeof STEPS)[number];
 
-export interface Keyring {
+export const keyringShape = v.object({
   /** The digest of the group's first secret. A group that was separated from copied directories has a different one. */
-  readonly origin: string;
-  /** Incremented at each step of a rotation. */
-  readonly serial: number;
-  readonly step: Step;
-  /** The members' components log in with `secret`, and also accept `other`. */
-  readonly secret: string;
-  readonly other: string | null;
-  /** The members for which the secret is meant. */
-  readonly names: readonly MemberName[];
-  // The next two fields are not part of the keyring's stamp, because protocol version 6 drops them.
-  /** How often the group had retired a password when the secret was chosen. Absent until all members have version 7. */
-  readonly retirements?: number;
-  /** Whoever had a retired password may have read the hashes of the others, so a token made from a hash is refused (internal-users.ts). */
-  readonly needsPasswordProof?: boolean;
-}
-
-export const keyringShape: Shape<Keyring> = v.object({
   origin: hex,
+  /** Incremented at each step of a rotation. */
   serial: count,
   step: v.picklist(STEPS),
+  /** The members' components log in with `secret`, and also accept `other`. */
   secret: hex,
   other: v.nullable(hex),
+  /** The members for which the secret is meant. */
   names: v.array(memberName),
+  // The next two fields are not part of the keyring's stamp, because protocol version 6 drops them.
+  /** How often the group had retired a password when the secret was chosen. Absent until all members have version 7. */
   retirements: v.optional(count),
+  /** Whoever had a retired password may have read the hashes of the others, so a token made from a hash is refused (internal-users.ts). */
   needsPasswordProof: v.optional(v.boolean()),
 });
+export type Keyring = Shaped<typeof keyringShape>;
 
 /** Cached, because each report and request includes a stamp. */
 const stamps = new WeakMap<Keyring, string>();

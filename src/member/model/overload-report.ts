@@ -1,16 +1,17 @@
 /** Describes an overloaded server of `vedette serve`: it is working, but its clients have to wait. Pure. */
+import * as v from 'valibot';
+import { count, type Shaped } from '../../base/platform/json-schemas.js';
 
-export const OVERLOAD_CAUSES = ['queue', 'command', 'replay'] as const;
-
-export interface OverloadReport {
+export const overloadShape = v.object({
   /** `queue`: commands arrive faster than they run. `command`: one is slow. `replay`: a replica applies a slow write. */
-  readonly cause: (typeof OVERLOAD_CAUSES)[number];
+  cause: v.picklist(['queue', 'command', 'replay']),
   /** The command that takes most of the time, and its client. Both are empty for a replay. */
-  readonly command: string;
-  readonly client: string;
+  command: v.string(),
+  client: v.string(),
   /** On the wall clock. */
-  readonly sinceMs: number;
-}
+  sinceMs: count,
+});
+export type OverloadReport = Shaped<typeof overloadShape>;
 
 export function describeOverload({ cause, command, client }: OverloadReport): string {
   switch (cause) {

@@ -3,7 +3,7 @@
  * proxies.
  */
 import * as v from 'valibot';
-import { count, hex } from '../../base/platform/json-schemas.js';
+import { count, hex, type Shaped } from '../../base/platform/json-schemas.js';
 import { memberName } from './member-list.js';
 import { stallShape, type Report, type ServerReport } from './status-report.js';
 
@@ -27,8 +27,7 @@ export const routingShape = v.object({
   slowServers: v.array(slowServerShape),
   passwordHashes: v.array(hex),
 });
-
-export type Routing = Readonly<v.InferOutput<typeof routingShape>>;
+export type Routing = Shaped<typeof routingShape>;
 
 /** @param all the reports that the member has, including the local one */
 export function routingOf(

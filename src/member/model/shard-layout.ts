@@ -1,6 +1,6 @@
 /** The stored layout of a cluster: which members run which shard. Pure. */
 import * as v from 'valibot';
-import { count, hex, type Shape } from '../../base/platform/json-schemas.js';
+import { count, hex, type Shape, type Shaped } from '../../base/platform/json-schemas.js';
 import { MAX_SHARDS, memberName, type MemberName } from './member-list.js';
 import { machineMemoryShape, type MachineMemory } from './memory-budget.js';
 
@@ -54,26 +54,6 @@ export interface ShardedLayout extends Layout {
    * `finish-layout` sets this, because it may lower the budget.
    */
   readonly budgetsFollowLayout?: boolean;
-}
-
-/** The subject of the admin command `change-layout`, as JSON. */
-export interface LayoutRequest {
-  /** The desired number of shards. Default: the number that are not draining. */
-  readonly shardCount?: number;
-  /** The desired machines. Default: the current {@link ShardedLayout.machines}. */
-  readonly machines?: readonly MemberName[];
-}
-
-export interface Ballot {
-  readonly round: number;
-  readonly proposer: MemberName;
-}
-
-/** A member's stored vote on one version of the layout (decisions/shard-layout-consensus.ts). */
-export interface LayoutVote {
-  readonly version: number;
-  readonly promised: Ballot;
-  readonly accepted?: { readonly ballot: Ballot; readonly layout: Layout };
 }
 
 /** Null unless the group runs with `--shards`. */
@@ -176,15 +156,22 @@ export const layoutShape: Shape<Layout> = v.union([
   }),
 ]);
 
-export const layoutRequestShape: Shape<LayoutRequest> = v.object({
+/** The subject of the admin command `change-layout`, as JSON. */
+export const layoutRequestShape = v.object({
+  /** The desired number of shards. Default: the number that are not draining. */
   shardCount: v.optional(count),
+  /** The desired machines. Default: the current {@link ShardedLayout.machines}. */
   machines: v.optional(names),
 });
+export type LayoutRequest = Shaped<typeof layoutRequestShape>;
 
 const ballotShape = v.object({ round: count, proposer: memberName });
+export type Ballot = Shaped<typeof ballotShape>;
 
-export const layoutVoteShape: Shape<LayoutVote> = v.object({
+/** A member's stored vote on one version of the layout (decisions/shard-layout-consensus.ts). */
+export const layoutVoteShape = v.object({
   version: count,
   promised: ballotShape,
   accepted: v.optional(v.object({ ballot: ballotShape, layout: layoutShape })),
 });
+export type LayoutVote = Shaped<typeof layoutVoteShape>;

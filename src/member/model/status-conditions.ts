@@ -3,7 +3,7 @@
  * kind and fields. Pure.
  */
 import * as v from 'valibot';
-import type { Shape } from '../../base/platform/json-schemas.js';
+import type { Shaped } from '../../base/platform/json-schemas.js';
 import { memberName, type MemberName } from './member-list.js';
 
 const CONDITION_KINDS = [
@@ -32,49 +32,38 @@ const CONDITION_KINDS = [
 
 export type ConditionKind = (typeof CONDITION_KINDS)[number];
 
-/** The voters and data that a group or a shard is missing. */
-export interface DataLoss {
-  readonly empty: readonly MemberName[];
-  /** Members that are running, but have lost the vote that they had. */
-  readonly newcomers: readonly MemberName[];
-  /** Members that have returned with older files than they had. */
-  readonly outdated?: readonly MemberName[];
-  readonly silent: readonly MemberName[];
-  /** The member whose data the group would continue with. */
-  readonly best: MemberName | null;
-  /** The shard has enough servers with data, but too few masters of the cluster can vote. */
-  readonly lacksMasters?: boolean;
-}
-
-export interface MemberCondition {
-  readonly kind: ConditionKind;
-  /** What has happened, in complete sentences. */
-  readonly text: string;
-  /**
-   * The consequence, or the next step. It ends with a colon if `command` follows. With a `loss`, its first sentence is the reason for
-   * waiting.
-   */
-  readonly detail?: string;
-  readonly command?: string;
-  /** The other member that is missing or awaited, and why it gives no report. */
-  readonly absent?: { readonly name: MemberName; readonly reason: string; readonly refuses?: Refusal };
-  readonly loss?: DataLoss;
-  /** With `--shards`: the name of the shard that the condition concerns. */
-  readonly shard?: string;
-  readonly holdsServerBack?: boolean;
-}
-
 const REFUSALS = ['wrong-password', 'other-group'] as const;
 type Refusal = (typeof REFUSALS)[number];
 
 const names = v.array(memberName);
 
-export const conditionShape: Shape<MemberCondition> = v.object({
+/** The voters and data that a group or a shard is missing. */
+const dataLossShape = v.object({
+  empty: names,
+  /** Members that are running, but have lost the vote that they had. */
+  newcomers: names,
+  /** Members that have returned with older files than they had. */
+  outdated: v.optional(names),
+  silent: names,
+  /** The member whose data the group would continue with. */
+  best: v.nullable(memberName),
+  /** The shard has enough servers with data, but too few masters of the cluster can vote. */
+  lacksMasters: v.optional(v.boolean()),
+});
+export type DataLoss = Shaped<typeof dataLossShape>;
+
+export const conditionShape = v.object({
   // A later release may add kinds.
   kind: v.fallback(v.picklist(CONDITION_KINDS), 'problem'),
+  /** What has happened, in complete sentences. */
   text: v.string(),
+  /**
+   * The consequence, or the next step. It ends with a colon if `command` follows. With a `loss`, its first sentence is the reason for
+   * waiting.
+   */
   detail: v.optional(v.string()),
   command: v.optional(v.string()),
+  /** The other member that is missing or awaited, and why it gives no report. */
   absent: v.optional(
     v.object({
       name: memberName,
@@ -83,18 +72,11 @@ export const conditionShape: Shape<MemberCondition> = v.object({
     }),
   ),
   holdsServerBack: v.optional(v.boolean()),
+  /** With `--shards`: the name of the shard that the condition concerns. */
   shard: v.optional(v.string()),
-  loss: v.optional(
-    v.object({
-      empty: names,
-      newcomers: names,
-      outdated: v.optional(names),
-      silent: names,
-      best: v.nullable(memberName),
-      lacksMasters: v.optional(v.boolean()),
-    }),
-  ),
+  loss: v.optional(dataLossShape),
 });
+export type MemberCondition = Shaped<typeof conditionShape>;
 
 export function conditionText({ text, detail, command }: MemberCondition): string {
   return [text, detail, command].filter((part) => part !== undefined).join(' ');

@@ -19,7 +19,7 @@
 import * as v from 'valibot';
 import { quarantinedCallShape } from '../../instance/administration/member-protocol.js';
 import { VOTER_STATES, WAIT_REASONS } from '../../failover/durable/unavailability-reason.js';
-import { OVERLOAD_CAUSES, type OverloadReport } from './overload-report.js';
+import { overloadShape } from './overload-report.js';
 import { STALL_OUTCOMES, type StallReport } from './stalled-command-report.js';
 import { count, hex, type Shape, type Shaped } from '../../base/platform/json-schemas.js';
 import { groupIdentityShape, dataEvidenceShape } from './dataset-identity.js';
@@ -167,16 +167,17 @@ const appliedLedgerFields = {
 };
 
 /** The backup state in a member's report. `place` is the backup location. */
-export interface BackupReport {
-  readonly place: string;
+const backupShape = v.object({
+  place: v.string(),
   /** Since when this member's backup follower has been running; null if it has none. */
-  readonly runsSinceMs: number | null;
+  runsSinceMs: v.nullable(count),
   /** This member's backup follower is on standby, because another one writes to the backup location. */
-  readonly isStandby: boolean;
+  isStandby: v.boolean(),
   /** The latest restorable point in time that this member knows of. */
-  readonly newestMs: number | null;
-  readonly problem: string | null;
-}
+  newestMs: v.nullable(count),
+  problem: v.nullable(v.string()),
+});
+export type BackupReport = Shaped<typeof backupShape>;
 
 /** A member's state regarding the users, settings and secret of its group (access/). */
 const accessShape = v.object({
@@ -236,27 +237,12 @@ const fitnessShape = v.object({
 });
 export type Fitness = Shaped<typeof fitnessShape>;
 
-const backupShape: Shape<BackupReport> = v.object({
-  place: v.string(),
-  runsSinceMs: v.nullable(count),
-  isStandby: v.boolean(),
-  newestMs: v.nullable(count),
-  problem: v.nullable(v.string()),
-});
-
 export const stallShape: Shape<StallReport> = v.object({
   command: v.string(),
   clientId: count,
   client: v.string(),
   sinceMs: count,
   outcome: v.picklist(STALL_OUTCOMES),
-});
-
-const overloadShape: Shape<OverloadReport> = v.object({
-  cause: v.picklist(OVERLOAD_CAUSES),
-  command: v.string(),
-  client: v.string(),
-  sinceMs: count,
 });
 
 /** The health fields that both a member and each of its servers have. */

@@ -16,23 +16,21 @@ import {
   assignmentShape,
   positionShape,
   type Assignment,
-  type LedgerPosition,
 } from '../../instance/administration/config-changes.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { count, hex, parseJson, type Shape } from '../../base/platform/json-schemas.js';
+import { count, hex, parseJson, type Shape, type Shaped } from '../../base/platform/json-schemas.js';
 import { PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-version.js';
 import { LATENCY_BUCKETS_MS, type ProxyLatencyCounts } from '../../proxy/latencies.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
-import { keyringShape, type Keyring } from '../model/keyring.js';
-import { memberName, type MemberName } from '../model/member-list.js';
+import { keyringShape } from '../model/keyring.js';
+import { memberName } from '../model/member-list.js';
 import { reportShape, serverIn, slotRangesShape, type Report } from '../model/status-report.js';
-import { routingShape, type Routing } from '../model/proxy-routing.js';
-import { sharedLedgerShape, type ListedChange, type SharedLedger } from '../model/config-ledger-messages.js';
-import { sharedSlowLogShape, type SharedSlowLog } from '../model/slow-log.js';
-import type { PasswordLogin, UserLogin } from '../model/internal-users.js';
-import { fromVersion6, impliedReportVersion, version6ReportShape, type Version6Report } from './version-6.js';
+import { routingShape } from '../model/proxy-routing.js';
+import { listedChangeShape, sharedLedgerShape } from '../model/config-ledger-messages.js';
+import { sharedSlowLogShape } from '../model/slow-log.js';
+import { fromVersion6, impliedReportVersion, version6ReportShape } from './version-6.js';
 
 export const COMMAND = 'MEMBER';
 export const PING = 'PING';
@@ -67,135 +65,89 @@ export interface FileLogins {
   readonly users: readonly Assignment[];
 }
 
-export interface PeerRequest extends PasswordLogin {
-  /** Set by {@link commandOf}, and absent in version 6. The response has the receiver's version in its report. */
-  readonly protocol?: number;
-  /** Proves that the sender has the group's secret. Null before the sender has joined a group. */
-  readonly groupToken: string | null;
-  /** A group that was separated from copied directories has a different secret, but the same group id. */
-  readonly groupId?: string;
-  /** The ACL credentials of a sidecar, instead of the group's password (access/proxy-users.ts). */
-  readonly user?: UserLogin;
-  readonly wantsSecret: boolean;
-  /** The sending member, and a text that begins with its run id and changes with its report. */
-  readonly sender: { readonly name: MemberName; readonly stamp: string } | null;
-  /** The `id` in the sender's report. The response has the highest generation of the sender's volume that the receiver has seen. */
-  readonly senderId?: string;
-  readonly order: AdminCommand | null;
-  /**
-   * The sender has the last report of this connection. If only the offset has changed, the response has that offset instead of the report.
-   */
-  readonly hasReport?: boolean;
-  /**
-   * The argument of the admin command: the user or directive of `revert`, the `LayoutRequest` of `change-layout`, the version of
-   * `force-layout`, the `ShardId` of `empty-shard`, or otherwise the `serverName` of the target server.
-   */
-  readonly subject?: string;
-  /** For `accept-loss` and `adopt-slots`: the slots whose loss the operator has accepted. */
-  readonly lostSlots?: string;
-  /** The stamps of the sender's keyring and ledger. The response has the receiver's keyring or ledger if they differ. */
-  readonly keyring?: Pick<Keyring, 'origin' | 'serial'> & { readonly stamp: string };
-  readonly ledger?: string;
-  /** The position of the sender's ledger, and the position up to which the sender has merged the receiver's (access/config-ledger-sync.ts). */
-  readonly position?: LedgerPosition;
-  readonly cursor?: LedgerPosition;
-  /** The sender has joined the group, but the other members have never listed it. */
-  readonly isNew?: boolean;
-  readonly wantsTurn?: boolean;
-  /** The sender's cursor in the receiver's slow log, or empty to get all entries. Without this field the response has no slow log. */
-  readonly slowLogCursor?: string;
-  /** From a witness: the digest of the receiver's {@link FileLogins} as it knows them. The response has the logins if they differ. */
-  readonly fileLogins?: string;
-  readonly wantsWaits?: boolean;
-  /** The latency histogram of a sidecar. The sidecar pushes it, because the members cannot query sidecars. */
-  readonly waits?: ProxyLatencyCounts;
-  /** From a sidecar that refuses the receiver's group: the dataset that it has served. */
-  readonly expectedDataset?: string;
-  readonly subscribes?: Topic;
-  /** Subscribes to the machine heartbeat. */
-  readonly wantsPulse?: boolean;
-}
-
-export interface PeerResponse {
-  readonly report: Report;
-  readonly stamp: string;
-  readonly routing?: Routing;
-  readonly secret: string | null;
-  /** The result of the admin command, as a sentence. */
-  readonly outcome: string | null;
-  readonly keyring?: Keyring;
-  readonly ledger?: SharedLedger;
-  /** The requester's next cursor in the ledger; null if it does not get the ledger. */
-  readonly position?: LedgerPosition | null;
-  readonly fileLogins?: FileLogins;
-  readonly grantsTurn?: boolean;
-  readonly rememberedGeneration?: number;
-  readonly slowLog?: SharedSlowLog;
-  /** The latency histograms of the member's proxy, and of each sidecar that reports to it. */
-  readonly waits?: readonly ProxyLatencyCounts[];
-  /** The result of the admin command `list-changes`. */
-  readonly changes?: readonly ListedChange[];
-}
-
-/** Gets the reason why an admin command is refused, or null and the command's results. */
-export type AdminCallback = (refusal: string | null, results?: Pick<PeerResponse, 'changes'>) => void;
-
 const latenciesShape: Shape<ProxyLatencyCounts> = v.object({
   id: hex,
   counts: v.pipe(v.array(count), v.length(LATENCY_BUCKETS_MS.length + 1)),
 });
 
-export const requestShape: Shape<PeerRequest> = v.object({
+export const requestShape = v.object({
+  /** Set by {@link commandOf}, and absent in version 6. The response has the receiver's version in its report. */
   protocol: v.optional(count),
+  /** Proves that the sender has the group's secret. Null before the sender has joined a group. */
   groupToken: v.nullable(hex),
+  /** A group that was separated from copied directories has a different secret, but the same group id. */
   groupId: v.optional(hex),
+  // The next two fields are the sender's `PasswordLogin`.
   passwordTokens: v.array(hex),
   passwordProofs: v.optional(v.array(hex)),
+  /** The ACL credentials of a sidecar, instead of the group's password (access/proxy-users.ts). */
   user: v.optional(v.object({ username: v.string(), password: v.string() })),
   wantsSecret: v.boolean(),
+  /** The sending member, and a text that begins with its run id and changes with its report. */
   sender: v.nullable(v.object({ name: memberName, stamp: v.string() })),
+  /** The `id` in the sender's report. The response has the highest generation of the sender's volume that the receiver has seen. */
   senderId: v.optional(hex),
   order: v.nullable(v.picklist(ADMIN_COMMANDS)),
+  /**
+   * The sender has the last report of this connection. If only the offset has changed, the response has that offset instead of the report.
+   */
   hasReport: v.optional(v.boolean()),
+  /**
+   * The argument of the admin command: the user or directive of `revert`, the `LayoutRequest` of `change-layout`, the version of
+   * `force-layout`, the `ShardId` of `empty-shard`, or otherwise the `serverName` of the target server.
+   */
   subject: v.optional(v.string()),
+  /** For `accept-loss` and `adopt-slots`: the slots whose loss the operator has accepted. */
   lostSlots: v.optional(slotRangesShape),
+  /** The stamps of the sender's keyring and ledger. The response has the receiver's keyring or ledger if they differ. */
   keyring: v.optional(v.object({ origin: hex, serial: count, stamp: hex })),
   ledger: v.optional(hex),
+  /** The position of the sender's ledger, and the position up to which the sender has merged the receiver's (access/config-ledger-sync.ts). */
   position: v.optional(positionShape),
   cursor: v.optional(positionShape),
+  /** The sender has joined the group, but the other members have never listed it. */
   isNew: v.optional(v.boolean()),
   wantsTurn: v.optional(v.boolean()),
+  /** The sender's cursor in the receiver's slow log, or empty to get all entries. Without this field the response has no slow log. */
   slowLogCursor: v.optional(v.string()),
+  /** From a witness: the digest of the receiver's {@link FileLogins} as it knows them. The response has the logins if they differ. */
   fileLogins: v.optional(v.string()),
   wantsWaits: v.optional(v.boolean()),
+  /** The latency histogram of a sidecar. The sidecar pushes it, because the members cannot query sidecars. */
   waits: v.optional(latenciesShape),
+  /** From a sidecar that refuses the receiver's group: the dataset that it has served. */
   expectedDataset: v.optional(hex),
   subscribes: v.optional(v.picklist(TOPICS)),
+  /** Subscribes to the machine heartbeat. */
   wantsPulse: v.optional(v.boolean()),
 });
+export type PeerRequest = Shaped<typeof requestShape>;
 
-export type WireResponse = Omit<PeerResponse, 'report'> & {
-  readonly report: Report | Version6Report | number;
-};
-
-export const responseShape: Shape<WireResponse> = v.object({
+export const responseShape = v.object({
   report: v.union([count, reportShape, version6ReportShape]),
   stamp: v.string(),
   routing: v.optional(routingShape),
   secret: v.nullable(hex),
+  /** The result of the admin command, as a sentence. */
   outcome: v.nullable(v.string()),
   keyring: v.optional(keyringShape),
   ledger: v.optional(sharedLedgerShape),
+  /** The requester's next cursor in the ledger; null if it does not get the ledger. */
   position: v.nullish(positionShape),
   fileLogins: v.optional(v.object({ digest: v.string(), users: v.array(assignmentShape) })),
   grantsTurn: v.optional(v.boolean()),
   rememberedGeneration: v.optional(count),
   slowLog: v.optional(sharedSlowLogShape),
+  /** The latency histograms of the member's proxy, and of each sidecar that reports to it. */
   waits: v.optional(v.array(latenciesShape)),
-  changes: v.optional(
-    v.array(v.object({ subject: v.string(), value: v.string(), inFile: v.nullable(v.string()) })),
-  ),
+  /** The result of the admin command `list-changes`. */
+  changes: v.optional(v.array(listedChangeShape)),
 });
+export type WireResponse = Shaped<typeof responseShape>;
+export type PeerResponse = Omit<WireResponse, 'report'> & { readonly report: Report };
+
+/** Gets the reason why an admin command is refused, or null and the command's results. */
+export type AdminCallback = (refusal: string | null, results?: Pick<PeerResponse, 'changes'>) => void;
 
 /** The replication offset that is sent separately from a report. Only a member without `--shards` does that. */
 export function offsetIn(report: Report): number | undefined {
