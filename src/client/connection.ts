@@ -253,6 +253,15 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
   }
 }
 
+/** Sends a command, and never rejects: it resolves to the reply, or to the error that has ended the connection. */
+export function replyOrError(
+  connection: ClientConnection,
+  args: readonly string[],
+  timeoutMs?: number,
+): Promise<Reply | Error> {
+  return new Promise((resolve) => connection.ask(args, (error, reply) => resolve(error ?? reply), timeoutMs));
+}
+
 function setupCommands(options: ConnectionOptions): string[][] {
   const { password, isOptional, clientName, database = 0 } = options;
   const first: string[][] = [];

@@ -21,6 +21,7 @@ import type {
 } from '../../base/platform/platform.js';
 import { CLIENTS, OPEN_LINKS, type LinkRule, type Party } from '../../base/platform/embedded/index.js';
 import { LabError } from './errors.js';
+import { tryListen } from './ports/port-availability.js';
 
 export type { LinkRule, Party } from '../../base/platform/embedded/index.js';
 
@@ -176,17 +177,10 @@ export class FaultNetwork {
     const listeners: Listener[] = [];
     this.listeners.set(port, listeners);
     for (const host of hosts) {
-      const listener = await new Promise<Listener>((resolve, reject) => {
-        this.platform.network.listen(
-          { host, port },
-          {},
-          (accepted) => this.accept(accepted, party, target),
-          (error, ready) => {
-            if (ready !== null) resolve(ready);
-            else reject(new LabError('PORT_IN_USE', `Port ${port}: ${error?.message}`));
-          },
-        );
-      });
+      const { error, listener } = await tryListen(this.platform.network, { host, port }, (accepted) =>
+        this.accept(accepted, party, target),
+      );
+      if (listener === null) throw new LabError('PORT_IN_USE', `Port ${port}: ${error?.message}`);
       const isWanted = !this.isClosed && this.listeners.get(port) === listeners;
       if (isWanted) listeners.push(listener);
       else listener.close();

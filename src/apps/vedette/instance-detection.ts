@@ -2,7 +2,7 @@
 import { codeOf } from '../../base/platform/system-errors.js';
 import { isError } from '../../base/platform/is-error.js';
 import type { HostAndPort } from '../../client/address.js';
-import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
+import { ClientConnection, replyOrError, type ClientPlatform } from '../../client/connection.js';
 import type { Credentials } from '../../client/credentials.js';
 import { reasonOf } from '../../client/errors.js';
 import { infoFields } from '../../client/info.js';
@@ -56,9 +56,7 @@ export async function serverKind(
   };
   const connection = new ClientConnection(platform, options);
   const request = (...sections: string[]): Promise<Reply | Error> =>
-    new Promise((resolve) =>
-      connection.ask(['INFO', ...sections], (error, reply) => resolve(error ?? reply)),
-    );
+    replyOrError(connection, ['INFO', ...sections]);
   const first = await request('server', 'cluster', REVISION_SECTION);
   // Before Redis 7, INFO accepts only one section.
   const reply = first instanceof ReplyError && first.code === 'ERR' ? await request() : first;

@@ -1,6 +1,6 @@
 /** Lists the master names that the sentinels know, when they do not know the name that the user requested. */
 import type { HostAndPort } from '../../client/address.js';
-import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
+import { ClientConnection, replyOrError, type ClientPlatform } from '../../client/connection.js';
 import type { Credentials } from '../../client/credentials.js';
 import { fieldsOf, type Reply } from '../../client/reply.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
@@ -41,7 +41,5 @@ export async function alternativeMasterNames(
 }
 
 function request(connection: ClientConnection, ...args: readonly string[]): Promise<Reply | Error> {
-  return new Promise((resolve) =>
-    connection.ask(['SENTINEL', ...args], (error, reply) => resolve(error ?? reply)),
-  );
+  return replyOrError(connection, ['SENTINEL', ...args]);
 }

@@ -8,6 +8,7 @@
  */
 import { IGNORING_HANDLER } from '../../../base/platform/ignoring-handler.js';
 import type { Connection, Listener, Platform } from '../../../base/platform/platform.js';
+import { tryListen } from './port-availability.js';
 
 const HOST = '127.0.0.1';
 
@@ -34,9 +35,11 @@ export class HeldPorts {
 
   /** Listens on a free port that is none of these. The kernel chooses the port, so it may take several attempts. */
   private async listenOnOtherPort(ports: readonly number[]): Promise<number> {
+    const ignore = (connection: Connection): void => void (connection.handler = IGNORING_HANDLER);
     const refused: Listener[] = [];
     for (;;) {
-      const listener = await this.listen();
+      const { error, listener } = await tryListen(this.platform.network, { host: HOST, port: 0 }, ignore);
+      if (listener === null) throw error!;
       const { address } = listener;
       if ('port' in address && !ports.includes(address.port)) {
         this.listener = listener;
@@ -45,18 +48,6 @@ export class HeldPorts {
       }
       refused.push(listener);
     }
-  }
-
-  private listen(): Promise<Listener> {
-    return new Promise((resolve, reject) => {
-      const accept = (connection: Connection): void => {
-        connection.handler = IGNORING_HANDLER;
-      };
-      this.platform.network.listen({ host: HOST, port: 0 }, {}, accept, (error, listener) => {
-        if (listener === null) reject(error!);
-        else resolve(listener);
-      });
-    });
   }
 
   private connectFrom(sourcePort: number, port: number): Promise<boolean> {

@@ -1,6 +1,6 @@
 /** Checks whether ports are free. */
 import { addressFamily, isLoopbackHost, isWildcard } from '../../../base/platform/ip-address.js';
-import type { Platform } from '../../../base/platform/platform.js';
+import type { Address, Connection, Listener, Network, Platform } from '../../../base/platform/platform.js';
 
 export const LAST_PORT = 65_535;
 /** A local connection is accepted or refused immediately, unless a firewall drops it. */
@@ -10,20 +10,22 @@ const AIRPLAY_PORTS = [5000, 7000];
 
 export type PortPlatform = Pick<Platform, 'network' | 'timers' | 'processes'>;
 
+/** Resolves to the listener or to the error. By default, the listener closes each connection that it accepts. */
+export function tryListen(
+  network: Network,
+  address: Address,
+  onConnection = (connection: Connection): void => connection.destroy(),
+): Promise<{ readonly error: NodeJS.ErrnoException | null; readonly listener: Listener | null }> {
+  return new Promise((resolve) =>
+    network.listen(address, {}, onConnection, (error, listener) => resolve({ error, listener })),
+  );
+}
+
 /** Whether a server can listen on this port now, without taking the clients of another one. */
 export async function isPortFree(platform: PortPlatform, host: string, port: number): Promise<boolean> {
-  const canListen = await new Promise<boolean>((resolve) => {
-    platform.network.listen(
-      { host, port },
-      {},
-      (connection) => connection.destroy(),
-      (_error, listener) => {
-        listener?.close();
-        resolve(listener !== null);
-      },
-    );
-  });
-  return canListen && !(await hasListener(platform, host, port));
+  const { listener } = await tryListen(platform.network, { host, port });
+  listener?.close();
+  return listener !== null && !(await hasListener(platform, host, port));
 }
 
 /**

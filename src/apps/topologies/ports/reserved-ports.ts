@@ -10,7 +10,7 @@
 import { pushAll } from '../../../base/platform/arrays.js';
 import type { Listener, Platform } from '../../../base/platform/platform.js';
 import { ephemeralPorts } from './ephemeral-ports.js';
-import { isPortFree, type PortPlatform } from './port-availability.js';
+import { isPortFree, tryListen, type PortPlatform } from './port-availability.js';
 
 const HOST = '127.0.0.1';
 const FIRST_PORT = 10_240;
@@ -100,14 +100,7 @@ export class ReservedPorts {
     return outside.length > 0 ? outside : all;
   }
 
-  private listen(port: number): Promise<Listener | null> {
-    return new Promise((resolve) => {
-      this.platform.network.listen(
-        { host: HOST, port },
-        {},
-        (connection) => connection.destroy(),
-        (_error, listener) => resolve(listener),
-      );
-    });
+  private async listen(port: number): Promise<Listener | null> {
+    return (await tryListen(this.platform.network, { host: HOST, port })).listener;
   }
 }

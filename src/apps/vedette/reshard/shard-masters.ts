@@ -4,7 +4,7 @@ import { isError } from '../../../base/platform/is-error.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import { parseClusterNodes, rangesOf } from '../../../client/cluster-nodes.js';
-import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
+import { ClientConnection, replyOrError, type ClientPlatform } from '../../../client/connection.js';
 import type { Credentials } from '../../../client/credentials.js';
 import { reasonOf } from '../../../client/errors.js';
 import { infoFields, type InfoFields } from '../../../client/info.js';
@@ -39,9 +39,7 @@ export class ShardMasters {
 
   /** @throws RetryableError, ServeError */
   async call({ name, master }: ShardGoal, args: readonly string[]): Promise<Reply> {
-    const reply = await new Promise<Reply | Error>((resolve) =>
-      this.connectionTo(master).ask(args, (error, response) => resolve(error ?? response)),
-    );
+    const reply = await replyOrError(this.connectionTo(master), args);
     if (!isError(reply)) return reply;
     const isRefusal = reply instanceof ReplyError;
     const outcome = isRefusal ? `refuses ${args.slice(0, 2).join(' ')}` : 'does not answer';

@@ -1,10 +1,11 @@
 /** Checks before a start that the ports and the Unix socket of a member or a proxy are free. */
+import { IGNORING_HANDLER } from '../../../base/platform/ignoring-handler.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import { ServeError } from '../../../member/model/errors.js';
-import { hasListener } from '../../topologies/ports/port-availability.js';
+import { hasListener, tryListen } from '../../topologies/ports/port-availability.js';
 
 /** The processes of a member that was killed a moment ago may still have its ports and its directory. */
 export const PORT_WAIT_MS = 2000;
@@ -37,38 +38,23 @@ export async function checkPort(
 }
 
 /** Briefly listens on the address. Resolves to the error, or to null on success. */
-export function listeningError(
+export async function listeningError(
   { network }: Platform,
   address: HostAndPort,
 ): Promise<NodeJS.ErrnoException | null> {
-  return new Promise((resolve) =>
-    network.listen(
-      address,
-      {},
-      (connection) => connection.destroy(),
-      (error, listener) => {
-        listener?.close();
-        resolve(error);
-      },
-    ),
-  );
+  const { error, listener } = await tryListen(network, address);
+  listener?.close();
+  return error;
 }
 
 /** The path must be unused or a stale socket, because listening replaces whatever is there. @throws ServeError */
 export async function checkSocket({ disk, network }: Platform, path: string): Promise<void> {
   const isInUse = await new Promise<boolean>((resolve) => {
-    const ignore = (): void => undefined;
     const onConnect = (): void => {
       resolve(true);
       connection.destroy();
     };
-    const handler = {
-      onConnect,
-      onData: ignore,
-      onDrain: ignore,
-      onEnd: ignore,
-      onClose: () => resolve(false),
-    };
+    const handler = { ...IGNORING_HANDLER, onConnect, onClose: () => resolve(false) };
     const connection = network.connect({ path }, {}, handler);
   });
   if (isInUse) throw new ServeError('PORT_IN_USE', `--socket ${path} is in use by another process`);

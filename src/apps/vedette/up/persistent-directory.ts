@@ -4,6 +4,7 @@
 import { IGNORING_HANDLER } from '../../../base/platform/ignoring-handler.js';
 import type { Listener, Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
+import { tryListen } from '../../topologies/ports/port-availability.js';
 
 const LOCK = 'in-use.lock';
 
@@ -72,18 +73,12 @@ export class PersistentDirectory {
     const path = `${this.path}/${LOCK}`;
     const token = this.platform.random.hex(16);
     if ((await this.readLockToken(path)) !== null) throw this.inUse();
-    this.lock = await new Promise<Listener | null>((resolve) => {
-      this.platform.network.listen(
-        { path },
-        {},
-        (peer) => {
-          peer.handler = { ...IGNORING_HANDLER };
-          peer.write(Buffer.from(token));
-          peer.end();
-        },
-        (_error, listener) => resolve(listener),
-      );
+    const { listener } = await tryListen(this.platform.network, { path }, (peer) => {
+      peer.handler = { ...IGNORING_HANDLER };
+      peer.write(Buffer.from(token));
+      peer.end();
     });
+    this.lock = listener;
     // If two runs start at the same moment, neither finds a lock, and the later one owns the socket.
     if (this.lock !== null && (await this.readLockToken(path)) !== token) {
       this.close();

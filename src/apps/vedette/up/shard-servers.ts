@@ -1,9 +1,9 @@
 /** The servers of `vedette up serve --shards`, for the observer. Each has the name and the state of the member that runs it. */
 import { formatAddress } from '../../../client/address.js';
 import { parseClusterNodes, rangesOf } from '../../../client/cluster-nodes.js';
-import type { ClientPlatform } from '../../../client/connection.js';
+import { replyOrError, type ClientPlatform } from '../../../client/connection.js';
 import { ReusableConnection } from '../../../client/reusable-connection.js';
-import { ReplyError, type Reply } from '../../../client/reply.js';
+import { isError } from '../../../base/platform/is-error.js';
 import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import type { ShardedLayout } from '../../../member/model/shard-layout.js';
 import { serverAddress, type MemberName } from '../../../member/model/member-list.js';
@@ -54,19 +54,11 @@ export class ShardServers {
           get state() {
             return member.state;
           },
-          call: (...args) =>
-            new Promise<Reply>((resolve, reject) =>
-              connection
-                .open()
-                .ask(
-                  args,
-                  (error, reply) =>
-                    error === null && !(reply instanceof ReplyError)
-                      ? resolve(reply)
-                      : reject(error ?? reply),
-                  DEFAULT_TIMEOUT_MS,
-                ),
-            ),
+          async call(...args) {
+            const reply = await replyOrError(connection.open(), args, DEFAULT_TIMEOUT_MS);
+            if (isError(reply)) throw reply;
+            return reply;
+          },
         };
       }),
     );

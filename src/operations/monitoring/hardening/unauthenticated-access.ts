@@ -1,5 +1,5 @@
 /** Finds the sentinels and cluster buses that require no login. Only what an instance itself shows counts. */
-import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
+import { ClientConnection, replyOrError, type ClientPlatform } from '../../../client/connection.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { enumerated } from '../../../base/text/format.js';
 import { compareAddresses } from '../model/topology.js';
@@ -59,8 +59,7 @@ async function isSentinelOpen(platform: ClientPlatform, { options }: InstancePro
     connectTimeoutMs: timeoutMs,
     callTimeoutMs: timeoutMs,
   });
-  const request = (...args: string[]): Promise<Reply | Error> =>
-    new Promise((resolve) => connection.ask(args, (error, reply) => resolve(error ?? reply)));
+  const request = (...args: string[]): Promise<Reply | Error> => replyOrError(connection, args);
   const users = (await request('PING')) === 'PONG' ? await request('ACL', 'LIST') : null;
   connection.close();
   return Array.isArray(users) || (users instanceof ReplyError && users.message.includes('unknown command'));

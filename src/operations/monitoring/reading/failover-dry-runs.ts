@@ -3,7 +3,7 @@
  * because they open transactions and may be blocked for a while.
  */
 import { rangesOf } from '../../../client/cluster-nodes.js';
-import type { ClientConnection } from '../../../client/connection.js';
+import { replyOrError, type ClientConnection } from '../../../client/connection.js';
 import { ClientError } from '../../../client/errors.js';
 import { elementsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { CHECK_CODES, type Check } from '../../../failover/failover-checks.js';
@@ -68,7 +68,7 @@ export class FailoverDryRuns implements CommandProber {
     if (this.isClosed) return new ClientError('CLOSED', 'the probe is closed');
     return this.denials.request(args, () => {
       if (this.connection?.isClosed !== false) this.connection = this.open();
-      return send(this.connection, args);
+      return replyOrError(this.connection, args);
     });
   }
 
@@ -78,7 +78,10 @@ export class FailoverDryRuns implements CommandProber {
     // The command is sent only when the transaction is known to be open, and on the same connection.
     if ((await this.request(['MULTI'])) !== 'OK') return null;
     const connection = this.connection!;
-    const [reply, discarded] = await Promise.all([send(connection, args), send(connection, ['DISCARD'])]);
+    const [reply, discarded] = await Promise.all([
+      replyOrError(connection, args),
+      replyOrError(connection, ['DISCARD']),
+    ]);
     if (discarded !== 'OK') connection.close();
     for (const each of [reply, discarded]) this.denials.record(name, each);
     return reply;
@@ -155,10 +158,6 @@ export class FailoverDryRuns implements CommandProber {
     }
     return selfChecks;
   }
-}
-
-function send(connection: ClientConnection, args: readonly string[]): Promise<Reply | Error> {
-  return new Promise((resolve) => connection.ask(args, (error, reply) => resolve(error ?? reply)));
 }
 
 function checkOf(reply: Reply): Check {
