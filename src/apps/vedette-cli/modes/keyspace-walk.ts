@@ -11,11 +11,10 @@ export class KeyspaceWalk {
   private readonly stopListening: () => void;
 
   constructor(
-    { platform, options }: ModeContext,
+    private readonly context: ModeContext,
     private readonly server: ModeConnection,
-    private readonly settings: { readonly pattern: string | null; readonly count: number } = options.modes,
   ) {
-    this.stopListening = platform.processes.onSignal('SIGINT', () => (this.isCancelled = true));
+    this.stopListening = context.platform.processes.onSignal('SIGINT', () => (this.isCancelled = true));
   }
 
   /** Returns the next keys, possibly none; null at the end. @throws CliError when the server returns an error */
@@ -24,7 +23,7 @@ export class KeyspaceWalk {
       this.stopListening();
       return null;
     }
-    const { pattern, count } = this.settings;
+    const { pattern, count } = this.context.options.modes;
     const reply = await this.server.request(
       'SCAN',
       this.cursor,

@@ -81,7 +81,7 @@ export function atAvailableMasters(
 ): Handler {
   const handler: Handler = (job) =>
     job.withShard(() =>
-      job.requestEach(job.routing.map.masters, true, (responses) =>
+      job.requestEach(job.routing.map.masters, (responses) =>
         responses.length === 0 ? handler(job) : job.end(join(responses, job)),
       ),
     );
@@ -133,7 +133,7 @@ function atEveryNode(job: MultiStepCommand): void {
   if (job.routing.context.settings.isPropagatedByNodes?.(job.args) === true)
     return job.requestOne(ANY_SHARD, false, ({ reply }) => job.end(reply));
   job.withFreshMap(() =>
-    job.requestEach(job.routing.map.masters, true, (responses) => {
+    job.requestEach(job.routing.map.masters, (responses) => {
       if (responses.length === 0) return job.withShard(() => atEveryNode(job));
       if (responses.every(({ reply }) => isErrorReply(reply))) return job.end(joined(job, responses, first));
       sendToOtherNodes(job, responses, (others) => {

@@ -31,7 +31,6 @@ export function changeIdentity(job: MultiStepCommand, then: (reply: Buffer) => v
       const others = lanes.all.filter((other) => other !== lane);
       job.requestEach(
         others.map(({ shard }) => shard),
-        true,
         (responses) => {
           const agreed = responses.flatMap((response) =>
             isErrorReply(response.reply) ? [] : [response.lane],

@@ -99,14 +99,9 @@ export class MultiStepCommand {
     this.request([{ to, args, kind: this.kind, isMovable }], ([response]) => then(response));
   }
 
-  requestEach(
-    shards: readonly Shard[],
-    isMovable: boolean,
-    then: (responses: ShardResponse[]) => void,
-    args = this.args,
-  ): void {
+  requestEach(shards: readonly Shard[], then: (responses: ShardResponse[]) => void, args = this.args): void {
     this.request(
-      shards.map((to) => ({ to, args, kind: this.kind, isMovable })),
+      shards.map((to) => ({ to, args, kind: this.kind, isMovable: true })),
       then,
     );
   }

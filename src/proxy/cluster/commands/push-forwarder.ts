@@ -257,7 +257,7 @@ export class PushForwarder {
       const events = channels.filter((name) => mayBeEvent(family, name));
       if (hasMoved || lane.shard !== map.messageShard) return this.repair(job, confirmations);
       const others = events.length === 0 ? [] : map.masters.filter((shard) => shard !== lane.shard);
-      job.requestEach(others, true, () => job.end(confirmations), [family, ...events]);
+      job.requestEach(others, () => job.end(confirmations), [family, ...events]);
     });
   }
 

@@ -15,10 +15,6 @@ export class Fifo<Item> {
     return this.items[this.start + index] as Item;
   }
 
-  set(index: number, item: Item): void {
-    this.items[this.start + index] = item;
-  }
-
   push(item: Item): void {
     this.items[this.end++] = item;
   }
