@@ -10,21 +10,12 @@ const NO_CLUSTER = 'ERR Debug option only available for cluster mode enabled set
 /** @param context null outside cluster mode */
 export function killLinks(client: Client, context: SubcommandContext | null, args: readonly string[]): void {
   const { reply } = client;
-  if (args.length !== 5 || !isWord(args[2], 'kill')) {
-    reply.error(subcommandError('debug', args[1]));
-    return;
-  }
-  if (context === null) {
-    reply.error(NO_CLUSTER);
-    return;
-  }
+  if (args.length !== 5 || !isWord(args[2], 'kill')) return reply.error(subcommandError('debug', args[1]));
+  if (context === null) return reply.error(NO_CLUSTER);
   const node = nodeArgument(client, context, args[4]);
   if (node === undefined) return;
   const direction = (['to', 'from', 'all'] as const).find((word) => isWord(args[3], word));
-  if (direction === undefined) {
-    reply.error(`ERR Unknown direction ${args[3]}`);
-    return;
-  }
+  if (direction === undefined) return reply.error(`ERR Unknown direction ${args[3]}`);
   context.actions.killLinks(direction, node);
   reply.ok();
 }
@@ -36,10 +27,7 @@ export function dropMessages(
   args: readonly string[],
 ): void {
   const { reply } = client;
-  if (args.length !== 3) {
-    reply.error(subcommandError('debug', args[1]));
-    return;
-  }
+  if (args.length !== 3) return reply.error(subcommandError('debug', args[1]));
   const type = integerArgument(client, args[2]);
   if (Number.isNaN(type)) return;
   context?.actions.dropMessagesOfType(type < 0 ? null : type);

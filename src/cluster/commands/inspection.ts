@@ -121,10 +121,7 @@ function writeReplicas(client: Client, args: readonly string[], context: Subcomm
   const { actions } = context;
   const master = nodeArgument(client, context, args[2]);
   if (master === undefined) return;
-  if (!master.isMaster) {
-    client.reply.error('ERR The specified node is not a master');
-    return;
-  }
+  if (!master.isMaster) return client.reply.error('ERR The specified node is not a master');
   client.reply.arrayHeader(master.replicas.size);
   for (const replica of master.replicas) client.reply.bulk(lineOf(replica, actions.view, client.isTls));
 }

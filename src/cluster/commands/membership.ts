@@ -77,25 +77,14 @@ export const membershipSubcommands: readonly ClusterSubcommand[] = [
 
 function meet(client: Client, args: readonly string[], { actions }: SubcommandContext): void {
   const { reply } = client;
-  if (args.length > 5) {
-    reply.error(subcommandError('cluster', args[1]));
-    return;
-  }
+  if (args.length > 5) return reply.error(subcommandError('cluster', args[1]));
   const [, , host, portText, busPortText] = args;
   const port = parseInteger(portText);
-  if (Number.isNaN(port)) {
-    reply.error(`ERR Invalid base port specified: ${portText}`);
-    return;
-  }
+  if (Number.isNaN(port)) return reply.error(`ERR Invalid base port specified: ${portText}`);
   const busPort = args.length === 5 ? parseInteger(busPortText) : port + BUS_PORT_OFFSET;
-  if (Number.isNaN(busPort)) {
-    reply.error(`ERR Invalid bus port specified: ${busPortText}`);
-    return;
-  }
-  if (!isNumericAddress(host) || !isPort(port) || !isPort(busPort)) {
-    reply.error(`ERR Invalid node address specified: ${host}:${portText}`);
-    return;
-  }
+  if (Number.isNaN(busPort)) return reply.error(`ERR Invalid bus port specified: ${busPortText}`);
+  if (!isNumericAddress(host) || !isPort(port) || !isPort(busPort))
+    return reply.error(`ERR Invalid node address specified: ${host}:${portText}`);
   actions.meet(host, port, busPort);
   reply.ok();
 }
@@ -182,21 +171,13 @@ function canReachMaster({ view }: ClusterActions): boolean {
 
 function reset(client: Client, args: readonly string[], { actions, server }: SubcommandContext): void {
   const { reply } = client;
-  if (args.length > 3) {
-    reply.error(subcommandError('cluster', args[1]));
-    return;
-  }
+  if (args.length > 3) return reply.error(subcommandError('cluster', args[1]));
   const [, , option = 'soft'] = args;
   const isHard = isWord(option, 'hard');
-  if (!isHard && !isWord(option, 'soft')) {
-    reply.error(SYNTAX_ERROR);
-    return;
-  }
+  if (!isHard && !isWord(option, 'soft')) return reply.error(SYNTAX_ERROR);
   const { myself } = actions.view;
-  if (myself.isMaster && server.keyspace.databases[0].size > 0) {
-    reply.error("ERR CLUSTER RESET can't be called with master nodes containing keys");
-    return;
-  }
+  if (myself.isMaster && server.keyspace.databases[0].size > 0)
+    return reply.error("ERR CLUSTER RESET can't be called with master nodes containing keys");
   if (!mayLeaveShard(server, actions)) return reply.error(SAVING_DATA);
   if (!myself.isMaster) dropDataset(server);
   actions.reset(isHard);

@@ -71,10 +71,7 @@ function setSlot(client: Client, given: readonly string[], context: SubcommandCo
   const { reply } = client;
   const { myself } = actions.view;
   const isFromMaster = client.kind === 'master';
-  if (!myself.isMaster && !isFromMaster) {
-    reply.error('ERR Please use SETSLOT only with masters.');
-    return;
-  }
+  if (!myself.isMaster && !isFromMaster) return reply.error('ERR Please use SETSLOT only with masters.');
   const args = withoutTimeout(client, given);
   if (args === null) return;
   const slot = slotArgument(client, args[2]);
@@ -124,10 +121,8 @@ function mayAcquire({ reply }: Client, { actions }: SubcommandContext, slot: Slo
 
 function setMigrating(client: Client, context: SubcommandContext, slot: Slot, id: string): void {
   const { view } = context.actions;
-  if (view.ownerOf(slot) !== view.myself) {
-    client.reply.error(`ERR I'm not the owner of hash slot ${slot}`);
-    return;
-  }
+  if (view.ownerOf(slot) !== view.myself)
+    return client.reply.error(`ERR I'm not the owner of hash slot ${slot}`);
   const target = masterArgument(client, context, id, `ERR I don't know about node ${id}`);
   if (target === null) return;
   context.actions.setMigrating(slot, target);
@@ -136,10 +131,8 @@ function setMigrating(client: Client, context: SubcommandContext, slot: Slot, id
 
 function setImporting(client: Client, context: SubcommandContext, slot: Slot, id: string): void {
   const { view } = context.actions;
-  if (view.ownerOf(slot) === view.myself) {
-    client.reply.error(`ERR I'm already the owner of hash slot ${slot}`);
-    return;
-  }
+  if (view.ownerOf(slot) === view.myself)
+    return client.reply.error(`ERR I'm already the owner of hash slot ${slot}`);
   const source = masterArgument(client, context, id, `ERR I don't know about node ${id}`);
   if (source === null || !mayAcquire(client, context, slot)) return;
   context.server.slotDeletion.complete(slot);
@@ -152,10 +145,9 @@ function setSlotNode(client: Client, context: SubcommandContext, slot: Slot, id:
   const owner = masterArgument(client, context, id, `ERR Unknown node ${id}`);
   if (owner === null || (owner === view.myself && !mayAcquire(client, context, slot))) return;
   if (view.ownerOf(slot) === view.myself && owner !== view.myself && context.slotIndex.countIn(slot) > 0) {
-    client.reply.error(
+    return client.reply.error(
       `ERR Can't assign hashslot ${slot} to a different node while I still hold keys for this hash slot.`,
     );
-    return;
   }
   if (owner === view.myself && view.importingFrom.has(slot)) {
     acquireImportedSlot(client, context, slot);

@@ -66,10 +66,8 @@ export const slotAssignmentSubcommands: readonly ClusterSubcommand[] = [
   subcommand(
     { name: 'flushslots', arity: 2, summary: 'Takes all slots from this node.', flags: CHANGE_FLAGS },
     ({ reply }, _args, { server, actions }) => {
-      if (server.keyspace.databases[0].size > 0) {
-        reply.error('ERR DB must be empty to perform CLUSTER FLUSHSLOTS.');
-        return;
-      }
+      if (server.keyspace.databases[0].size > 0)
+        return reply.error('ERR DB must be empty to perform CLUSTER FLUSHSLOTS.');
       actions.unassignSlots([...actions.view.myself.slots]);
       reply.ok();
     },
@@ -127,10 +125,7 @@ function change(
   const { actions, server } = context;
   const { view } = actions;
   const error = validationError(actions, what, slots);
-  if (error !== null) {
-    client.reply.error(error);
-    return;
-  }
+  if (error !== null) return client.reply.error(error);
   for (const slot of slots) {
     view.importingFrom.delete(slot);
     // Finish deleting the keys left from an earlier ownership of the slot, so that they do not mix with new ones.

@@ -84,30 +84,22 @@ function migrateSlots(client: Client, args: readonly string[], context: Subcomma
   const { reply } = client;
   const { slotMigrations } = context.actions;
   const { blocker } = slotMigrations;
-  if (blocker !== null) {
-    reply.error(blocker);
-    return;
-  }
+  if (blocker !== null) return reply.error(blocker);
   const requests: MigrationRequest[] = [];
   const all = new SlotSet();
   for (let i = 2; i < args.length;) {
-    if (!isWord(args[i], 'slotsrange')) {
-      reply.error(SYNTAX_ERROR);
-      return;
-    }
+    if (!isWord(args[i], 'slotsrange')) return reply.error(SYNTAX_ERROR);
     const slots = new SlotSet();
     for (i++; i < args.length && !isWord(args[i], 'node'); i += 2) {
       if (!addRange(client, args[i], args[i + 1] ?? '', slots, all, context)) return;
     }
-    if (slots.size === 0 || i + 1 >= args.length) {
-      reply.error(SYNTAX_ERROR);
-      return;
-    }
+    if (slots.size === 0 || i + 1 >= args.length) return reply.error(SYNTAX_ERROR);
     const target = nodeArgument(client, context, args[i + 1]);
     if (target === undefined) return;
     if (!target.isMaster || target === context.actions.view.myself) {
-      reply.error(target.isMaster ? 'ERR The target node is this node' : 'ERR Target node is not a master');
-      return;
+      return reply.error(
+        target.isMaster ? 'ERR The target node is this node' : 'ERR Target node is not a master',
+      );
     }
     requests.push({ slots, target });
     i += 2;
@@ -190,10 +182,8 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
   if (action === 'held') return replyHeld(client, args, context);
   const isBegin = action === 'begin';
   const slots = parseRanges(args.slice(isBegin ? 5 : 4).join(' '));
-  if (slots === null || (!isBegin && action !== 'outcome') || !/^[0-9a-f]{40}$/.test(args[3] ?? '')) {
-    reply.error(SYNTAX_ERROR);
-    return;
-  }
+  if (slots === null || (!isBegin && action !== 'outcome') || !/^[0-9a-f]{40}$/.test(args[3] ?? ''))
+    return reply.error(SYNTAX_ERROR);
   if (!isBegin) {
     if (!actions.view.myself.isMaster) reply.error('ERR This node is not a master');
     else if (imports.outcomeOf(args[3], slots))
@@ -203,10 +193,7 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
     return;
   }
   const refusal = imports.refusalToBegin(args[4], slots);
-  if (refusal !== null) {
-    reply.error(refusal);
-    return;
-  }
+  if (refusal !== null) return reply.error(refusal);
   // This is the last regular reply: the connection is muted from here on.
   reply.ok();
   imports.begin(client, args[3], args[4], slots);

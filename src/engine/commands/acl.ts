@@ -51,10 +51,7 @@ function setUser(client: Client, request: Request): void {
   const args = request.texts();
   for (let i = 2; i < args.length; i++) client.hideArgument(i);
   const [, , name, ...rules] = args;
-  if (hasBlanks(name)) {
-    client.reply.error("ERR Usernames can't contain spaces or null characters");
-    return;
-  }
+  if (hasBlanks(name)) return client.reply.error("ERR Usernames can't contain spaces or null characters");
   const problem = client.server.acl.setUser(name, rules);
   if (problem === null) acknowledgeChange(client, 'user', [name], () => client.reply.ok());
   else client.reply.error(problem);
@@ -65,10 +62,8 @@ function deleteUsers(client: Client, request: Request): void {
   const { acl } = client.server;
   for (let i = 2; i < args.length; i++) client.hideArgument(i);
   const names = args.slice(2);
-  if (names.includes(acl.defaultUser.name)) {
-    client.reply.error("ERR The 'default' user cannot be removed");
-    return;
-  }
+  if (names.includes(acl.defaultUser.name))
+    return client.reply.error("ERR The 'default' user cannot be removed");
   const count = acl.deleteUsers(names, client);
   acknowledgeChange(client, 'user', names, () => client.reply.integer(count));
 }
@@ -114,16 +109,10 @@ function listCategory(client: Client, request: Request): void {
     writeBulks(reply, ACL_CATEGORIES);
     return;
   }
-  if (args.length > 3) {
-    reply.error(subcommandError('acl', args[1]));
-    return;
-  }
+  if (args.length > 3) return reply.error(subcommandError('acl', args[1]));
   const name = toLowerAscii(args[2]);
   const category = ACL_CATEGORIES.find((known) => known === name);
-  if (category === undefined) {
-    reply.error(`ERR Unknown category '${args[2]}'`);
-    return;
-  }
+  if (category === undefined) return reply.error(`ERR Unknown category '${args[2]}'`);
   const names = withSubcommands(server.commands.all())
     .filter(({ categories }) => categories.has(category))
     .map(({ fullName }) => fullName);
@@ -133,20 +122,14 @@ function listCategory(client: Client, request: Request): void {
 function showLog(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, server } = client;
-  if (args.length > 3) {
-    reply.error(subcommandError('acl', args[1]));
-    return;
-  }
+  if (args.length > 3) return reply.error(subcommandError('acl', args[1]));
   if (args.length === 3 && isWord(args[2], 'reset')) {
     server.acl.log.reset();
     reply.ok();
     return;
   }
   const count = args.length === 3 ? parseInteger(args[2]) : DEFAULT_LOG_COUNT;
-  if (Number.isNaN(count)) {
-    reply.error('ERR value is not an integer or out of range');
-    return;
-  }
+  if (Number.isNaN(count)) return reply.error('ERR value is not an integer or out of range');
   const entries = server.acl.log.latest(Math.max(0, count));
   reply.arrayHeader(entries.length);
   for (const entry of entries) {
@@ -167,15 +150,9 @@ function showLog(client: Client, request: Request): void {
 
 function generatePassword(client: Client, request: Request): void {
   const args = request.texts();
-  if (args.length > 3) {
-    client.reply.error(subcommandError('acl', args[1]));
-    return;
-  }
+  if (args.length > 3) return client.reply.error(subcommandError('acl', args[1]));
   const bits = args.length === 3 ? parseInteger(args[2]) : DEFAULT_PASSWORD_BITS;
-  if (!(bits > 0 && bits <= MAX_PASSWORD_BITS)) {
-    client.reply.error(GENPASS_BITS);
-    return;
-  }
+  if (!(bits > 0 && bits <= MAX_PASSWORD_BITS)) return client.reply.error(GENPASS_BITS);
   client.reply.bulk(client.server.platform.random.hex(Math.ceil(bits / 4)));
 }
 
@@ -185,19 +162,10 @@ function dryRun(client: Client, request: Request): void {
   const username = args[2];
   const given = requestOf(args.slice(3));
   const user = server.acl.find(username);
-  if (user === undefined) {
-    reply.error(`ERR User '${username}' not found`);
-    return;
-  }
+  if (user === undefined) return reply.error(`ERR User '${username}' not found`);
   const command = server.commands.findCalled(given);
-  if (command === undefined) {
-    reply.error(`ERR Command '${given.text(0)}' not found`);
-    return;
-  }
-  if (!command.acceptsArgumentCount(given.count)) {
-    reply.error(wrongArgumentCount(command.fullName));
-    return;
-  }
+  if (command === undefined) return reply.error(`ERR Command '${given.text(0)}' not found`);
+  if (!command.acceptsArgumentCount(given.count)) return reply.error(wrongArgumentCount(command.fullName));
   const denial = server.acl.check(user, command, given, client.database.index);
   if (denial === null) reply.ok();
   else reply.bulk(describeDenial(user, command, denial, given));
@@ -214,10 +182,7 @@ function saveFile(client: Client): void {
 
 function loadFile(client: Client): void {
   const { reply, server } = client;
-  if (server.config.values.aclfile === '') {
-    reply.error(NO_ACL_FILE);
-    return;
-  }
+  if (server.config.values.aclfile === '') return reply.error(NO_ACL_FILE);
   const problem = server.acl.loadFile(client);
   if (problem === null) reply.ok();
   else reply.error(`ERR ${problem}`);

@@ -55,10 +55,7 @@ function listNames(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, server } = client;
   const filter = args.length === 2 ? (): boolean => true : nameFilter(args);
-  if (filter === null) {
-    reply.error(SYNTAX_ERROR);
-    return;
-  }
+  if (filter === null) return reply.error(SYNTAX_ERROR);
   writeBulks(
     reply,
     withSubcommands(server.commands.all())
@@ -99,10 +96,8 @@ function showKeys(client: Client, args: string[], withFlags: boolean): void {
   const uses = command.keys.flagsOf(given);
   const { positions } = command.keys.find(given);
   const keys = uses.map((flags, i) => ({ position: positions[i], flags }));
-  if (keys.length === 0 && !command.spec.flags.includes('no_mandatory_keys')) {
-    reply.error('ERR Invalid arguments specified for command');
-    return;
-  }
+  if (keys.length === 0 && !command.spec.flags.includes('no_mandatory_keys'))
+    return reply.error('ERR Invalid arguments specified for command');
   reply.arrayHeader(keys.length);
   for (const { position, flags } of keys) {
     if (withFlags) reply.arrayHeader(2);

@@ -15,10 +15,7 @@ type LogHandler = (client: Client, log: CommandLog, request: Request) => void;
 
 const get: LogHandler = ({ reply }, log, request) => {
   const count = request.count > 2 ? parseInteger(request.text(2)) : DEFAULT_COUNT;
-  if (!(count >= -1)) {
-    reply.error('ERR count should be greater than or equal to -1');
-    return;
-  }
+  if (!(count >= -1)) return reply.error('ERR count should be greater than or equal to -1');
   const entries = log.latest(count);
   reply.arrayHeader(entries.length);
   for (const entry of entries) {

@@ -24,10 +24,7 @@ function set(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, server } = client;
   const { config, persistenceStatus, blocking } = server;
-  if (args.length % 2 !== 0) {
-    reply.error(SYNTAX_ERROR);
-    return;
-  }
+  if (args.length % 2 !== 0) return reply.error(SYNTAX_ERROR);
   const pairs: [name: string, value: string][] = [];
   for (let i = 2; i < args.length; i += 2) {
     if (config.isSensitive(args[i])) client.hideArgument(i + 1);
@@ -35,10 +32,9 @@ function set(client: Client, request: Request): void {
   }
   const names = pairs.map(([name]) => name);
   if (!blocking.mayBlock(client) && config.mayBeAsync(names)) {
-    reply.error(
+    return reply.error(
       'ERR CONFIG SET of a directive that takes time to apply is not possible inside a transaction',
     );
-    return;
   }
   const permissions = {
     protectedAllowed: allows(client, config.values['enable-protected-configs']),
@@ -73,10 +69,7 @@ function allows(client: Client, permission: 'no' | 'yes' | 'local'): boolean {
 function rewriteFile(client: Client, force: boolean): void {
   const { reply, server } = client;
   const { config, configWriter, blocking } = server;
-  if (config.filePath === null) {
-    reply.error('ERR The server is running without a config file');
-    return;
-  }
+  if (config.filePath === null) return reply.error('ERR The server is running without a config file');
   // Redis blocks during the rewrite. In a durable group that would delay the first acknowledgements after a failover.
   const isDurable = config.values['min-replicas-to-acknowledge'] > 0;
   const mayWait = client.connection !== null && blocking.mayBlock(client);

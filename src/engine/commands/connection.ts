@@ -32,17 +32,12 @@ function authenticate(client: Client, username: string, password: string): boole
 
 function auth(client: Client, request: Request): void {
   const args = request.texts();
-  if (args.length > 3) {
-    client.reply.error(SYNTAX_ERROR);
-    return;
-  }
+  if (args.length > 3) return client.reply.error(SYNTAX_ERROR);
   client.hideArgument(1);
   if (args.length === 3) client.hideArgument(2);
   const { defaultUser } = client.server.acl;
-  if (args.length === 2 && defaultUser.noPassword && client.server.administration?.isOpenToClients !== true) {
-    client.reply.error(NO_PASSWORD_CONFIGURED);
-    return;
-  }
+  if (args.length === 2 && defaultUser.noPassword && client.server.administration?.isOpenToClients !== true)
+    return client.reply.error(NO_PASSWORD_CONFIGURED);
   const [username, password] = args.length === 2 ? [defaultUser.name, args[1]] : [args[1], args[2]];
   if (authenticate(client, username, password)) client.reply.ok();
 }
@@ -83,22 +78,13 @@ function hello(client: Client, request: Request): void {
   const args = request.texts();
   const { reply } = client;
   const version = args.length > 1 ? parseInteger(args[1]) : reply.protocol;
-  if (Number.isNaN(version)) {
-    reply.error('ERR Protocol version is not an integer or out of range');
-    return;
-  }
-  if (version !== 2 && version !== 3) {
-    reply.error('NOPROTO unsupported protocol version');
-    return;
-  }
+  if (Number.isNaN(version)) return reply.error('ERR Protocol version is not an integer or out of range');
+  if (version !== 2 && version !== 3) return reply.error('NOPROTO unsupported protocol version');
   const options = helloOptions(client, args);
   if (options === null) return;
   const { credentials, name } = options;
   if (credentials !== null && !authenticate(client, credentials.username, credentials.password)) return;
-  if (!client.authenticated) {
-    reply.error(HELLO_NEEDS_AUTHENTICATION);
-    return;
-  }
+  if (!client.authenticated) return reply.error(HELLO_NEEDS_AUTHENTICATION);
   if (name !== null) client.name = name;
   reply.protocol = version;
   writeGreeting(client);
@@ -140,10 +126,8 @@ function quit(client: Client): void {
 
 function reset(client: Client): void {
   const { server, reply } = client;
-  if (client.kind !== 'normal' && client.kind !== 'pubsub') {
-    reply.error('ERR can only reset normal client connections');
-    return;
-  }
+  if (client.kind !== 'normal' && client.kind !== 'pubsub')
+    return reply.error('ERR can only reset normal client connections');
   server.monitors.delete(client);
   client.isMonitor = false;
   server.discardTransaction(client);
@@ -166,15 +150,9 @@ function select(client: Client, request: Request): void {
   const index = integerArgument(client, request.text(1));
   if (Number.isNaN(index)) return;
   client.isSelectRefused = server.mode === 'cluster' && index !== 0;
-  if (client.isSelectRefused) {
-    reply.error('ERR SELECT is not allowed in cluster mode');
-    return;
-  }
+  if (client.isSelectRefused) return reply.error('ERR SELECT is not allowed in cluster mode');
   const database = server.keyspace.databases[index];
-  if (database === undefined) {
-    reply.error(DATABASE_OUT_OF_RANGE);
-    return;
-  }
+  if (database === undefined) return reply.error(DATABASE_OUT_OF_RANGE);
   client.database = database;
   reply.ok();
 }

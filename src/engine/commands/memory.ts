@@ -18,16 +18,10 @@ function usage(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, database } = client;
   for (let i = 3; i < args.length; i += 2) {
-    if (!isWord(args[i], 'samples') || i + 1 >= args.length) {
-      reply.error(SYNTAX_ERROR);
-      return;
-    }
+    if (!isWord(args[i], 'samples') || i + 1 >= args.length) return reply.error(SYNTAX_ERROR);
     const samples = integerArgument(client, args[i + 1]);
     if (Number.isNaN(samples)) return;
-    if (samples < 0) {
-      reply.error(SYNTAX_ERROR);
-      return;
-    }
+    if (samples < 0) return reply.error(SYNTAX_ERROR);
   }
   const entry = database.at(request, 2).forPeek();
   if (!entry.exists) reply.nullBulk();

@@ -21,23 +21,16 @@ function readShutdown(args: readonly string[]): ShutdownOptions | 'abort' | null
 function shutdown(client: Client, request: Request): void {
   const { server, reply } = client;
   const requested = readShutdown(request.texts());
-  if (requested === null) {
-    reply.error(SYNTAX_ERROR);
-    return;
-  }
+  if (requested === null) return reply.error(SYNTAX_ERROR);
   if (requested === 'abort') {
     if (server.shutdown.abort()) reply.ok();
     else reply.error('ERR No shutdown in progress.');
     return;
   }
   if (server.suspension.isActive) {
-    if (requested.save !== 'nosave') {
-      reply.error(server.suspension.busyText);
-      return;
-    }
+    if (requested.save !== 'nosave') return reply.error(server.suspension.busyText);
   } else if (!requested.now && server.dispatcher.deniesBlocking) {
-    reply.error("ERR SHUTDOWN without NOW or ABORT isn't allowed for DENY BLOCKING client");
-    return;
+    return reply.error("ERR SHUTDOWN without NOW or ABORT isn't allowed for DENY BLOCKING client");
   }
   server.blocking.block(client, 0, null, () => undefined);
   server.shutdown.begin(requested, () => {
@@ -49,10 +42,8 @@ function shutdown(client: Client, request: Request): void {
 
 function monitor(client: Client): void {
   if (client.kind === 'replica') return;
-  if (client.server.dispatcher.deniesBlocking) {
-    client.reply.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
-    return;
-  }
+  if (client.server.dispatcher.deniesBlocking)
+    return client.reply.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
   client.isMonitor = true;
   client.server.monitors.add(client);
   client.reply.ok();

@@ -10,29 +10,20 @@ import { keyRange, type Command, type CommandFlag, type CommandSpec } from '../s
 import { Transaction } from '../server/dispatch/transaction.js';
 
 function multi(client: Client): void {
-  if (client.transaction !== null) {
-    client.reply.error('ERR MULTI calls can not be nested');
-    return;
-  }
+  if (client.transaction !== null) return client.reply.error('ERR MULTI calls can not be nested');
   client.transaction = new Transaction();
   client.reply.ok();
 }
 
 function discard(client: Client): void {
-  if (client.transaction === null) {
-    client.reply.error('ERR DISCARD without MULTI');
-    return;
-  }
+  if (client.transaction === null) return client.reply.error('ERR DISCARD without MULTI');
   client.server.discardTransaction(client);
   client.reply.ok();
 }
 
 function exec(client: Client): void {
   const { server, transaction, reply } = client;
-  if (transaction === null) {
-    reply.error('ERR EXEC without MULTI');
-    return;
-  }
+  if (transaction === null) return reply.error('ERR EXEC without MULTI');
   const isDirty = server.isTransactionDirty(client);
   // The transaction ends before its commands run, so that they are executed instead of queued. The watches
   // end too, so that the commands do not touch the client's own watched keys.
@@ -40,8 +31,7 @@ function exec(client: Client): void {
   server.watching.unwatchAll(client);
   if (transaction.failed) {
     transaction.release();
-    reply.error('EXECABORT Transaction discarded because of previous errors.');
-    return;
+    return reply.error('EXECABORT Transaction discarded because of previous errors.');
   }
   if (isDirty) {
     transaction.release();
@@ -92,10 +82,7 @@ function changedRulesText(denial: string): string {
 }
 
 function watch(client: Client, request: Request): void {
-  if (client.transaction !== null) {
-    client.reply.error('ERR WATCH inside MULTI is not allowed');
-    return;
-  }
+  if (client.transaction !== null) return client.reply.error('ERR WATCH inside MULTI is not allowed');
   const { keyspace, watching } = client.server;
   for (let i = 1; i < request.count; i++) {
     keyspace.reuseEntries();

@@ -125,14 +125,10 @@ export class Migration {
     const request = parseRequest(args);
     if (typeof request === 'string') {
       for (const position of secretPositions(args)) client.hideArgument(position);
-      reply.error(request);
-      return;
+      return reply.error(request);
     }
     for (const position of request.secretPositions) client.hideArgument(position);
-    if (!server.blocking.mayBlock(client)) {
-      reply.error(CANNOT_WAIT);
-      return;
-    }
+    if (!server.blocking.mayBlock(client)) return reply.error(CANNOT_WAIT);
     const keys = [...new BytesSet(request.keys)];
     const copies = request.copies ? null : server.targetCopies;
     // The search stops at the first existing key. The transfer looks up the others when it sends them.

@@ -126,18 +126,13 @@ function reload(persistence: Persistence, client: Client, args: readonly string[
   const { saving, loading, snapshots } = persistence;
   const words = args.slice(2).map(toLowerAscii);
   const unknown = words.find((word) => !['nosave', 'noflush', 'merge'].includes(word));
-  if (unknown !== undefined) {
-    reply.error('ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.');
-    return;
-  }
+  if (unknown !== undefined)
+    return reply.error('ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.');
   if (!words.includes('nosave')) {
     saving.abort('DEBUG RELOAD');
     persistence.aof.postponeRewrite();
     snapshots.abort('DEBUG RELOAD');
-    if (saving.save() !== null) {
-      reply.error('ERR');
-      return;
-    }
+    if (saving.save() !== null) return reply.error('ERR');
   }
   if (!words.includes('noflush')) for (const database of server.keyspace.databases) database.flush();
   const loader = loading.newLoader(server.keyspace, server.role === 'master', {
@@ -152,10 +147,8 @@ function reload(persistence: Persistence, client: Client, args: readonly string[
   }
   const merges = words.includes('merge');
   const policy = merges ? 'replace' : words.includes('noflush') ? 'append' : 'flush';
-  if (snapshots.installFunctions(loader.facts.functions, policy) !== null) {
-    reply.error('ERR Error trying to load the RDB dump, check server logs');
-    return;
-  }
+  if (snapshots.installFunctions(loader.facts.functions, policy) !== null)
+    return reply.error('ERR Error trying to load the RDB dump, check server logs');
   // Replicas keep an expired key until their master deletes it.
   for (const { databaseIndex, key } of loader.facts.expiredKeys) {
     if (!server.keyspace.databases[databaseIndex].exists(key))
@@ -167,10 +160,7 @@ function reload(persistence: Persistence, client: Client, args: readonly string[
 }
 
 function skipChecksums(persistence: Persistence, { reply }: Client, args: readonly string[]): void {
-  if (args.length !== 3) {
-    reply.error(SYNTAX_ERROR);
-    return;
-  }
+  if (args.length !== 3) return reply.error(SYNTAX_ERROR);
   persistence.verifiesChecksums = args[2] === '0';
   reply.ok();
 }

@@ -104,14 +104,8 @@ function evaluate(
   // MONITOR shows the script before the commands that it calls.
   if (server.monitors.size > 0) server.monitorFeed(client, request.texts());
   const keyCount = readKeyCount(request, NOT_AN_INTEGER);
-  if (typeof keyCount === 'string') {
-    reply.error(keyCount);
-    return;
-  }
-  if (typeof found === 'string') {
-    reply.error(found);
-    return;
-  }
+  if (typeof keyCount === 'string') return reply.error(keyCount);
+  if (typeof found === 'string') return reply.error(found);
   // An old master, or its AOF, sends a script once and then only its SHA-1.
   if (client.isTrusted) scripting.cache.keep(found);
   const { engine } = scripting.cache;

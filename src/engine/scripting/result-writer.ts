@@ -32,19 +32,13 @@ function writeInteger(reply: ReplySink, value: number): void {
 }
 
 function writeTable(reply: ReplySink, table: LuaTable, scriptProtocol: ProtocolVersion, depth: number): void {
-  if (depth > MAX_DEPTH) {
-    reply.error('ERR reached lua stack limit');
-    return;
-  }
+  if (depth > MAX_DEPTH) return reply.error('ERR reached lua stack limit');
   if (table.isList) {
     writeArray(reply, table, scriptProtocol, depth);
     return;
   }
   const error = table.getString('err');
-  if (typeof error === 'string') {
-    reply.error(withoutDash(error));
-    return;
-  }
+  if (typeof error === 'string') return reply.error(withoutDash(error));
   const status = table.getString('ok');
   if (typeof status === 'string') {
     if (status === 'OK') reply.ok();

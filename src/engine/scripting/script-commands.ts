@@ -125,10 +125,7 @@ export function scriptCommand(scripting: Scripting): CommandSpec {
 function flush({ cache }: Scripting, { reply }: Client, request: Request): void {
   const isRight =
     request.count === 2 || (request.count === 3 && (request.isWord(2, 'sync') || request.isWord(2, 'async')));
-  if (!isRight) {
-    reply.error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
-    return;
-  }
+  if (!isRight) return reply.error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
   cache.clear();
   reply.ok();
 }

@@ -124,10 +124,7 @@ export class Scripting implements ScriptHost {
     const { client, flags, isReadOnly, engine, name, kind, origin, target, args, forwarded } = invocation;
     const isOutOfMemory = this.isOutOfMemory(client);
     const refusal = this.refusal(client, flags, isReadOnly, isOutOfMemory);
-    if (refusal !== null) {
-      client.reply.error(refusal);
-      return;
-    }
+    if (refusal !== null) return client.reply.error(refusal);
     const killCommand = kind === 'eval' ? 'SCRIPT KILL' : 'FUNCTION KILL';
     this.server.suspension.busyText = kind === 'eval' ? BUSY_SCRIPT : BUSY_FUNCTION;
     this.running = new ScriptRun({

@@ -183,10 +183,8 @@ function subcommand(
 }
 
 function open(sessions: Sessions, client: Client): void {
-  if (client.session !== null || (client.kind !== 'normal' && client.kind !== 'pubsub')) {
-    client.reply.error('ERR This connection cannot open another session');
-    return;
-  }
+  if (client.session !== null || (client.kind !== 'normal' && client.kind !== 'pubsub'))
+    return client.reply.error('ERR This connection cannot open another session');
   const { reply } = client;
   if (!sessions.versionedClients.has(client)) return reply.error(OLD_PROXY);
   const token = sessions.open(client);

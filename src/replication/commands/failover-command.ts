@@ -28,15 +28,10 @@ function doFailover(replication: Replication, client: Client, args: string[]): v
     promoteWithLoss(replication, client);
     return;
   }
-  if (server.mode === 'cluster') {
-    reply.error('ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.');
-    return;
-  }
+  if (server.mode === 'cluster')
+    return reply.error('ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.');
   if (args.length === 2 && isWord(args[1], 'abort')) {
-    if (!failover.isActive) {
-      reply.error('ERR No failover in progress.');
-      return;
-    }
+    if (!failover.isActive) return reply.error('ERR No failover in progress.');
     failover.abort('Failover manually aborted');
     reply.ok();
     return;
@@ -44,20 +39,16 @@ function doFailover(replication: Replication, client: Client, args: string[]): v
   const options = parseFailover(client, args);
   if (options === null) return;
   const error = failoverError(replication, options);
-  if (error !== null) {
-    reply.error(`ERR ${error}`);
-    return;
-  }
+  if (error !== null) return reply.error(`ERR ${error}`);
   const { target } = options;
   if (target !== null) {
     const session = replicas.find(target.host, target.port);
     if (session === null || !session.isOnline) {
-      reply.error(
+      return reply.error(
         session === null
           ? 'ERR FAILOVER target HOST and PORT is not a replica.'
           : 'ERR FAILOVER target replica is not online.',
       );
-      return;
     }
   }
   replication.beginFailover(options);
@@ -67,10 +58,8 @@ function doFailover(replication: Replication, client: Client, args: string[]): v
 /** FAILOVER ACCEPT-LOSS makes this server the master of its durable group, even if acknowledged writes are missing. */
 function promoteWithLoss(replication: Replication, client: Client): void {
   const { reply, server } = client;
-  if (server.mode === 'cluster') {
-    reply.error('ERR Use CLUSTER FAILOVER TAKEOVER ACCEPT-LOSS in cluster mode.');
-    return;
-  }
+  if (server.mode === 'cluster')
+    return reply.error('ERR Use CLUSTER FAILOVER TAKEOVER ACCEPT-LOSS in cluster mode.');
   server.log.warning(
     `This server becomes master although acknowledged writes may be lost (user request from ` +
       `'${server.clients.describe(client)}')`,

@@ -54,23 +54,14 @@ export function roleCommands(replication: Replication): CommandSpec[] {
 
 function doReplicaOf(replication: Replication, client: Client, args: string[]): void {
   const { reply, server } = client;
-  if (server.mode === 'cluster') {
-    reply.error('ERR REPLICAOF not allowed in cluster mode.');
-    return;
-  }
-  if (replication.failover.isActive) {
-    reply.error('ERR REPLICAOF not allowed while failing over.');
-    return;
-  }
+  if (server.mode === 'cluster') return reply.error('ERR REPLICAOF not allowed in cluster mode.');
+  if (replication.failover.isActive) return reply.error('ERR REPLICAOF not allowed while failing over.');
   const [, host, portText] = args;
   if (isWord(host, 'no') && isWord(portText, 'one')) {
     becomeMaster(replication, client);
     return;
   }
-  if (client.kind === 'replica') {
-    reply.error('ERR Command is not valid when client is a replica.');
-    return;
-  }
+  if (client.kind === 'replica') return reply.error('ERR Command is not valid when client is a replica.');
   const port = integerInRange(client, portText, 0, PORT_MAX, 'ERR Invalid master port');
   if (Number.isNaN(port)) return;
   const link = replication.role?.link;
@@ -104,8 +95,9 @@ function becomeMaster(replication: Replication, client: Client): void {
   if ((datasetDefect === 'lost' || datasetDefect === 'unsynchronised') && server.dispatcher.deniesBlocking) {
     const cause =
       datasetDefect === 'lost' ? 'has lost its dataset' : 'has never had the dataset of its master';
-    reply.error(`NOTSAFE This replica ${cause}. Send REPLICAOF NO ONE outside a transaction to promote it.`);
-    return;
+    return reply.error(
+      `NOTSAFE This replica ${cause}. Send REPLICAOF NO ONE outside a transaction to promote it.`,
+    );
   }
   const late = new DeferredReply(client);
   replication.group.campaign('ordered', (refusal) => {

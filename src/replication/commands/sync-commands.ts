@@ -290,23 +290,14 @@ function doPsync(replication: Replication, client: Client, args: string[]): void
   const [, replid, offsetText, extra] = args;
   if (extra !== undefined && isWord(extra, 'failover')) {
     server.log.notice(`Failover request received for replid ${replid}.`);
-    if (replication.role === null) {
-      reply.error("ERR PSYNC FAILOVER can't be sent to a master.");
-      return;
-    }
+    if (replication.role === null) return reply.error("ERR PSYNC FAILOVER can't be sent to a master.");
     // Behind a sidecar the address of a replica may lead to this server itself, which then gets its own request.
-    if (replication.failover.isActive) {
-      reply.error("ERR PSYNC FAILOVER can't be sent to a server that is failing over.");
-      return;
-    }
-    if (server.shutdown.isInProgress) {
-      reply.error("ERR PSYNC FAILOVER can't be sent to a server that is shutting down.");
-      return;
-    }
-    if (toLowerAscii(replid) !== toLowerAscii(replication.history.identity.replid)) {
-      reply.error('ERR PSYNC FAILOVER replid must match my replid.');
-      return;
-    }
+    if (replication.failover.isActive)
+      return reply.error("ERR PSYNC FAILOVER can't be sent to a server that is failing over.");
+    if (server.shutdown.isInProgress)
+      return reply.error("ERR PSYNC FAILOVER can't be sent to a server that is shutting down.");
+    if (toLowerAscii(replid) !== toLowerAscii(replication.history.identity.replid))
+      return reply.error('ERR PSYNC FAILOVER replid must match my replid.');
     replication.group.campaign('ordered', (refusal) => {
       if (client.closed) return;
       if (refusal !== null) {

@@ -47,10 +47,7 @@ export function waitCommands(replication: Replication): CommandSpec[] {
 }
 
 function doWait(replication: Replication, client: Client, args: string[]): void {
-  if (replication.role !== null) {
-    client.reply.error(WAIT_ON_REPLICA);
-    return;
-  }
+  if (replication.role !== null) return client.reply.error(WAIT_ON_REPLICA);
   const replicas = integerArgument(client, args[1]);
   if (Number.isNaN(replicas)) return;
   const timeoutMs = timeoutMsArgument(client, args[2]);

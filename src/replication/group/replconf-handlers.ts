@@ -56,20 +56,14 @@ export function introduceMember(
   text: string,
 ): void {
   const replica = parseVoterStatus(text);
-  if (replica === null) {
-    reply.error('ERR Invalid description of a group member');
-    return;
-  }
-  if (group.isEnabled && (!group.hasStarted || server.persistenceStatus.loading !== null)) {
-    reply.error(LOADING);
-    return;
-  }
+  if (replica === null) return reply.error('ERR Invalid description of a group member');
+  if (group.isEnabled && (!group.hasStarted || server.persistenceStatus.loading !== null))
+    return reply.error(LOADING);
   const address = { host: options.addressOn(connection), port: options.listeningPort };
   const unsupported = group.isEnabled ? group.oldReleases.check(address, replica) : null;
   if (unsupported !== null) {
     // The earliest releases log the text of a LOADING error only. After any other error they mistake this server for a non-durable master.
-    reply.error(`LOADING Refused: the replica ${unsupported}.`);
-    return;
+    return reply.error(`LOADING Refused: the replica ${unsupported}.`);
   }
   options.introduction = replica;
   if (group.isEnabled) {

@@ -26,15 +26,11 @@ export function writePeriods({ reply }: Client, { periods }: Pick<Sentinel, 'per
 function setPeriods({ reply }: Client, sentinel: Sentinel, args: readonly string[]): void {
   for (let i = 0; i < args.length; i += 2) {
     const found = PERIOD_NAMES.find(([name]) => isWord(args[i], name));
-    if (found === undefined || i + 1 >= args.length) {
-      reply.error(`ERR Unknown option or number of arguments for SENTINEL DEBUG '${args[i]}'`);
-      return;
-    }
+    if (found === undefined || i + 1 >= args.length)
+      return reply.error(`ERR Unknown option or number of arguments for SENTINEL DEBUG '${args[i]}'`);
     const value = parseSafeInteger(args[i + 1]);
-    if (Number.isNaN(value) || value <= 0) {
-      reply.error(`ERR Invalid argument '${args[i + 1]}' for SENTINEL DEBUG '${args[i]}'`);
-      return;
-    }
+    if (Number.isNaN(value) || value <= 0)
+      return reply.error(`ERR Invalid argument '${args[i + 1]}' for SENTINEL DEBUG '${args[i]}'`);
     sentinel.periods[found[1]] = value;
   }
   sentinel.rulesChanged();
@@ -56,10 +52,7 @@ function simulateFailure({ reply }: Client, sentinel: Sentinel, args: readonly s
       return;
     }
     const crash = CRASHES.find(([name]) => isWord(arg, name));
-    if (crash === undefined) {
-      reply.error('ERR Unknown failure simulation specified');
-      return;
-    }
+    if (crash === undefined) return reply.error('ERR Unknown failure simulation specified');
     const [, point, effect] = crash;
     points.add(point);
     sentinel.log.warning(`Failure simulation: this Sentinel will crash ${effect}`);

@@ -123,24 +123,15 @@ function handleFailover(client: Client, sentinel: Sentinel, master: MonitoredMas
       : args.length === 4
         ? MODES.get(toLowerAscii(args[3]))
         : undefined;
-  if (mode === undefined) {
-    reply.error(wrongArgumentCount('sentinel|failover'));
-    return;
-  }
+  if (mode === undefined) return reply.error(wrongArgumentCount('sentinel|failover'));
   const acceptsLoss = mode === 'accepting-loss';
-  if (acceptsLoss && !master.isDurable && !hasGuards) {
-    reply.error('ERR ACCEPT-LOSS is for groups with min-replicas-to-acknowledge above 0');
-    return;
-  }
-  if (master.failoverInProgress) {
-    reply.error('INPROG Failover already in progress');
-    return;
-  }
+  if (acceptsLoss && !master.isDurable && !hasGuards)
+    return reply.error('ERR ACCEPT-LOSS is for groups with min-replicas-to-acknowledge above 0');
+  if (master.failoverInProgress) return reply.error('INPROG Failover already in progress');
   const ranking = sentinel.failovers.ranking(master, acceptsLoss);
   if (ranking.ranked.length === 0) {
     const reasons = describeRefusals(refusalsOf(ranking));
-    reply.error(`NOGOODSLAVE No suitable replica to promote (${reasons})`);
-    return;
+    return reply.error(`NOGOODSLAVE No suitable replica to promote (${reasons})`);
   }
   sentinel.log.notice(`Executing user requested FAILOVER of '${master.name}'`);
   if (acceptsLoss) sentinel.log.warning(`ACCEPT-LOSS: ${ACCEPTED_LOSS}`);

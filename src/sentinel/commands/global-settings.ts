@@ -117,10 +117,7 @@ function setSettings(client: Client, sentinel: Settings, args: readonly string[]
   const changes = new Map<Setting, string>();
   for (let i = 0; i < args.length; i += 2) {
     const error = checkPair(args[i], args[i + 1], changes);
-    if (error !== null) {
-      client.reply.error(error);
-      return;
-    }
+    if (error !== null) return client.reply.error(error);
   }
   for (const [setting, value] of changes) setting.set(sentinel, value);
   onSet(

@@ -67,10 +67,8 @@ export function sentinelCommandTable(
       flags: ['pubsub', 'loading', 'stale', 'fast'],
       handler: (client, request) => {
         const { reply } = client;
-        if (request.text(1) !== HELLO_CHANNEL) {
-          reply.error('ERR Only HELLO messages are accepted by Sentinel instances.');
-          return;
-        }
+        if (request.text(1) !== HELLO_CHANNEL)
+          return reply.error('ERR Only HELLO messages are accepted by Sentinel instances.');
         onHello(request.text(2), client);
         reply.integer(1);
       },

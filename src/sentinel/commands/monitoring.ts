@@ -46,10 +46,7 @@ function monitor(client: Client, sentinel: Sentinel, args: string[]): void {
       : quorum <= 0
         ? 'ERR Quorum must be 1 or greater.'
         : null;
-  if (errorText !== null) {
-    client.reply.error(errorText);
-    return;
-  }
+  if (errorText !== null) return client.reply.error(errorText);
   replyWhenReady<string | null>(
     client,
     (ready) => {

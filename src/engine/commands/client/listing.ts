@@ -10,10 +10,7 @@ export function listClients(client: Client, request: Request): void {
   if (request.count === 3 && request.isWord(2, 'sources'))
     return client.reply.verbatim('txt', client.server.clients.sources.describe());
   const selected = selectedClients(client, request.texts());
-  if (typeof selected === 'string') {
-    client.reply.error(selected);
-    return;
-  }
+  if (typeof selected === 'string') return client.reply.error(selected);
   const { clients } = client.server;
   client.reply.verbatim('txt', selected.map((other) => `${clients.describe(other)}\n`).join(''));
 }
@@ -60,10 +57,7 @@ export function killClients(client: Client, request: Request): void {
     return;
   }
   const matches = readFilters(client, args.slice(2), true);
-  if (typeof matches === 'string') {
-    client.reply.error(matches);
-    return;
-  }
+  if (typeof matches === 'string') return client.reply.error(matches);
   // Sentinels disconnect all clients of a type so that they look up the master again. A proxy does that lookup for its clients.
   const isByType = args.every((word, at) => at < 2 || at % 2 === 1 || /^(?:type|skipme)$/i.test(word));
   let killed = 0;

@@ -15,10 +15,7 @@ const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 
 export function setName(client: Client, request: Request): void {
   const problem = nameProblem('Client names', request.text(2));
-  if (problem !== null) {
-    client.reply.error(problem);
-    return;
-  }
+  if (problem !== null) return client.reply.error(problem);
   client.name = request.text(2);
   client.reply.ok();
 }
@@ -31,15 +28,10 @@ export function getName(client: Client): void {
 export function setInfo(client: Client, request: Request): void {
   const [, , attribute, value] = request.texts();
   const isName = isWord(attribute, 'lib-name');
-  if (!isName && !isWord(attribute, 'lib-ver')) {
-    client.reply.error(`ERR Unrecognized option '${attribute}'`);
-    return;
-  }
+  if (!isName && !isWord(attribute, 'lib-ver'))
+    return client.reply.error(`ERR Unrecognized option '${attribute}'`);
   const problem = nameProblem(isName ? 'lib-name' : 'lib-ver', value);
-  if (problem !== null) {
-    client.reply.error(problem);
-    return;
-  }
+  if (problem !== null) return client.reply.error(problem);
   if (isName) client.libraryName = value;
   else client.libraryVersion = value;
   client.reply.ok();
@@ -92,14 +84,9 @@ export function pauseClients(client: Client, request: Request): void {
   const { server, reply } = client;
   const [, , timeout, mode] = args;
   const writesOnly = mode !== undefined && isWord(mode, 'write');
-  if (args.length > 4) {
-    reply.error(subcommandError('client', args[1]));
-    return;
-  }
-  if (mode !== undefined && !writesOnly && !isWord(mode, 'all')) {
-    reply.error('ERR CLIENT PAUSE mode must be WRITE or ALL');
-    return;
-  }
+  if (args.length > 4) return reply.error(subcommandError('client', args[1]));
+  if (mode !== undefined && !writesOnly && !isWord(mode, 'all'))
+    return reply.error('ERR CLIENT PAUSE mode must be WRITE or ALL');
   const timeoutMs = timeoutMsArgument(client, timeout);
   if (Number.isNaN(timeoutMs)) return;
   const maxMs = maxPauseMs(client);
@@ -130,14 +117,9 @@ export function unblockClient(client: Client, request: Request): void {
   const { server, reply } = client;
   const [, , idText, reason] = args;
   const withError = reason !== undefined && isWord(reason, 'error');
-  if (args.length > 4) {
-    reply.error(subcommandError('client', args[1]));
-    return;
-  }
-  if (reason !== undefined && !withError && !isWord(reason, 'timeout')) {
-    reply.error('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
-    return;
-  }
+  if (args.length > 4) return reply.error(subcommandError('client', args[1]));
+  if (reason !== undefined && !withError && !isWord(reason, 'timeout'))
+    return reply.error('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
   const id = integerArgument(client, idText);
   if (Number.isNaN(id)) return;
   const target = server.clients.find(id);

@@ -25,15 +25,9 @@ export function setTracking(client: Client, request: Request): void {
     reply.ok();
     return;
   }
-  if (!isWord(args[2], 'on')) {
-    reply.error(SYNTAX_ERROR);
-    return;
-  }
+  if (!isWord(args[2], 'on')) return reply.error(SYNTAX_ERROR);
   const problem = problemOf(wanted, client.tracking);
-  if (problem !== null) {
-    reply.error(problem);
-    return;
-  }
+  if (problem !== null) return reply.error(problem);
   const { noLoop, redirectTo, prefixes } = wanted;
   server.tracking.enable(client, { mode: modeOf(wanted), noLoop, redirectTo }, prefixes);
   reply.ok();

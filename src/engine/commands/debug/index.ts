@@ -52,10 +52,7 @@ function digestValues({ reply, server, database }: Client, request: Request): vo
 function describeObject({ reply, server, database }: Client, request: Request): void {
   // An expired key is shown too, because a replica keeps it until its master deletes it.
   const entry = database.get(request.text(2));
-  if (entry === undefined) {
-    reply.error(NO_SUCH_KEY);
-    return;
-  }
+  if (entry === undefined) return reply.error(NO_SUCH_KEY);
   const idleSeconds = Math.max(0, (Math.floor(server.keyspace.nowMs / 1000) & 0xffffff) - entry.access);
   reply.simple(
     `Value at:${addressOfValue(entry)} refcount:1 encoding:${typeOf(entry).encoding(entry)} ` +
@@ -71,10 +68,7 @@ function populate(client: Client, request: Request): void {
   const prefix = args[3] ?? 'key';
   const size = args[4] === undefined ? 0 : integerArgument(client, args[4]);
   if (Number.isNaN(count) || Number.isNaN(size)) return;
-  if (count < 0 || size < 0) {
-    reply.error('ERR value is out of range, must be positive');
-    return;
-  }
+  if (count < 0 || size < 0) return reply.error('ERR value is out of range, must be positive');
   for (let i = 0; i < count; i++) {
     const entry = database.named(`${prefix}:${i}`).forWrite();
     if (entry.exists) continue;
@@ -96,10 +90,7 @@ function hashTableStatistics(client: Client, request: Request): void {
   const index = integerArgument(client, request.text(2));
   if (Number.isNaN(index)) return;
   const database = server.keyspace.databases[index];
-  if (database === undefined) {
-    reply.error(DATABASE_OUT_OF_RANGE);
-    return;
-  }
+  if (database === undefined) return reply.error(DATABASE_OUT_OF_RANGE);
   const describe = (name: string, size: number): string =>
     `[${name}]\nHash table 0 stats (main hash table):\n table size: ${size}\n number of elements: ${size}\n`;
   reply.verbatim(
@@ -110,15 +101,10 @@ function hashTableStatistics(client: Client, request: Request): void {
 
 function hashTableStatisticsOfKey({ reply, database }: Client, request: Request): void {
   const entry = database.at(request, 2).forPeek();
-  if (!entry.exists) {
-    reply.error(NO_SUCH_KEY);
-    return;
-  }
+  if (!entry.exists) return reply.error(NO_SUCH_KEY);
   const encoding = typeOf(entry).encoding(entry);
-  if (encoding !== 'hashtable' && encoding !== 'skiplist') {
-    reply.error('ERR The value stored at the specified key is not represented using an hash table');
-    return;
-  }
+  if (encoding !== 'hashtable' && encoding !== 'skiplist')
+    return reply.error('ERR The value stored at the specified key is not represented using an hash table');
   reply.verbatim(
     'txt',
     `Hash table 0 stats (main hash table):\n table size: ${entry.size}\n number of elements: ${entry.size}\n`,
@@ -304,10 +290,7 @@ function isAllowed({ server, connection }: Client): boolean {
 function debug(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, server } = client;
-  if (!isAllowed(client)) {
-    reply.error(NOT_ALLOWED);
-    return;
-  }
+  if (!isAllowed(client)) return reply.error(NOT_ALLOWED);
   if (isWord(args[1], 'help')) {
     help(client);
     return;

@@ -57,10 +57,7 @@ function writeWithAttribute(reply: ReplySink): void {
 }
 
 function writePush(reply: ReplySink): void {
-  if (reply.protocol === 2) {
-    reply.error('ERR RESP2 is not supported by this command');
-    return;
-  }
+  if (reply.protocol === 2) return reply.error('ERR RESP2 is not supported by this command');
   reply.pushHeader(2);
   reply.bulk('server-cpu-usage');
   reply.integer(42);

@@ -45,10 +45,8 @@ function backgroundRewrite({ rewrites }: Aof, { reply, server }: Client): void {
 /** The client waits, and other clients get -LOADING meanwhile. */
 function loadAgain(aof: Aof, client: Client): void {
   const { server, reply } = client;
-  if (!server.blocking.mayBlock(client)) {
-    reply.error('ERR DEBUG LOADAOF is not possible inside a transaction');
-    return;
-  }
+  if (!server.blocking.mayBlock(client))
+    return reply.error('ERR DEBUG LOADAOF is not possible inside a transaction');
   let isSettled = false;
   aof.loadAgain((problem) => {
     isSettled = true;
@@ -65,10 +63,8 @@ function loadAgain(aof: Aof, client: Client): void {
 }
 
 function setFlushDelay(aof: Aof, client: Client, args: readonly string[]): void {
-  if (args.length !== 3) {
-    client.reply.error("ERR wrong number of arguments for 'debug|aof-flush-sleep' command");
-    return;
-  }
+  if (args.length !== 3)
+    return client.reply.error("ERR wrong number of arguments for 'debug|aof-flush-sleep' command");
   const microseconds = integerArgument(client, args[2]);
   if (Number.isNaN(microseconds)) return;
   aof.flushDelayMicroseconds = microseconds;

@@ -155,15 +155,9 @@ function callFunction(scripting: Scripting, client: Client, request: Request, is
   const { server, reply } = client;
   if (server.monitors.size > 0) server.monitorFeed(client, request.texts());
   const found = scripting.functions.find(request.text(1));
-  if (found === undefined) {
-    reply.error('ERR Function not found');
-    return;
-  }
+  if (found === undefined) return reply.error('ERR Function not found');
   const keyCount = readKeyCount(request, 'ERR Bad number of keys provided');
-  if (typeof keyCount === 'string') {
-    reply.error(keyCount);
-    return;
-  }
+  if (typeof keyCount === 'string') return reply.error(keyCount);
   const { engine } = scripting.functions;
   const forwarded = forwardedArguments(client, request, keyCount, found.callback, found.library.source);
   scripting.run({
@@ -182,37 +176,23 @@ function callFunction(scripting: Scripting, client: Client, request: Request, is
 
 function load({ functions }: Scripting, { reply, server }: Client, request: Request): void {
   const replaces = request.count === 4 && request.isWord(2, 'replace');
-  if (request.count > 3 && !replaces) {
-    reply.error(`ERR Unknown option given: ${request.text(2)}`);
-    return;
-  }
+  if (request.count > 3 && !replaces) return reply.error(`ERR Unknown option given: ${request.text(2)}`);
   const outcome = functions.add(request.text(request.count - 1), replaces);
-  if (outcome.kind === 'refused') {
-    reply.error(outcome.text);
-    return;
-  }
+  if (outcome.kind === 'refused') return reply.error(outcome.text);
   server.keyspace.dirty++;
   reply.bulk(outcome.name);
 }
 
 function remove({ functions }: Scripting, { reply, server }: Client, request: Request): void {
-  if (!functions.delete(request.text(2))) {
-    reply.error('ERR Library not found');
-    return;
-  }
+  if (!functions.delete(request.text(2))) return reply.error('ERR Library not found');
   server.keyspace.dirty++;
   reply.ok();
 }
 
 function flush({ functions }: Scripting, { reply, server }: Client, request: Request): void {
-  if (request.count > 3) {
-    reply.error(wrongArguments('flush'));
-    return;
-  }
-  if (request.count === 3 && !request.isWord(2, 'sync') && !request.isWord(2, 'async')) {
-    reply.error('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
-    return;
-  }
+  if (request.count > 3) return reply.error(wrongArguments('flush'));
+  if (request.count === 3 && !request.isWord(2, 'sync') && !request.isWord(2, 'async'))
+    return reply.error('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
   functions.clear();
   server.keyspace.dirty++;
   reply.ok();
@@ -224,14 +204,10 @@ function list({ functions }: Scripting, { reply }: Client, request: Request): vo
   for (let i = 2; i < request.count; i++) {
     if (!withCode && request.isWord(i, 'withcode')) withCode = true;
     else if (pattern === null && request.isWord(i, 'libraryname')) {
-      if (i + 1 >= request.count) {
-        reply.error('ERR library name argument was not given');
-        return;
-      }
+      if (i + 1 >= request.count) return reply.error('ERR library name argument was not given');
       pattern = request.text(++i);
     } else {
-      reply.error(`ERR Unknown argument ${request.text(i)}`);
-      return;
+      return reply.error(`ERR Unknown argument ${request.text(i)}`);
     }
   }
   const chosen = [...functions.all()].filter(
@@ -262,15 +238,10 @@ function dump({ functions }: Scripting, { reply, server }: Client): void {
 
 function restore({ functions }: Scripting, client: Client, request: Request): void {
   const { reply, server } = client;
-  if (request.count > 4) {
-    reply.error(wrongArguments('restore'));
-    return;
-  }
+  if (request.count > 4) return reply.error(wrongArguments('restore'));
   const policy = request.count === 3 ? 'append' : RESTORE_POLICIES.find((word) => request.isWord(3, word));
-  if (policy === undefined) {
-    reply.error('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
-    return;
-  }
+  if (policy === undefined)
+    return reply.error('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
   const { process } = server.memory;
   let sourceBytes = 0;
   const mayExpand = (bytes: number): boolean => {
@@ -288,10 +259,7 @@ function restore({ functions }: Scripting, client: Client, request: Request): vo
   else if (sources === 'too-large') reply.error(DOES_NOT_FIT);
   else {
     const problem = functions.restore(sources, policy, mayCompile);
-    if (problem !== null) {
-      reply.error(problem);
-      return;
-    }
+    if (problem !== null) return reply.error(problem);
     server.keyspace.dirty++;
     // The payload may be in a dialect that some replicas do not read.
     const payload = server.functionPayloads?.encode(sources).latin1Slice() ?? '';
@@ -302,10 +270,7 @@ function restore({ functions }: Scripting, client: Client, request: Request): vo
 
 function statistics(scripting: Scripting, { reply, server }: Client): void {
   const { running, functions } = scripting;
-  if (running?.options.kind === 'eval') {
-    reply.error(server.suspension.busyText);
-    return;
-  }
+  if (running?.options.kind === 'eval') return reply.error(server.suspension.busyText);
   writeMap(reply, {
     running_script: running && {
       name: running.options.name,

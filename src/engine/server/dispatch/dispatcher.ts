@@ -353,8 +353,7 @@ export class Dispatcher {
       log.warning(`'${command.fullName}' has failed: ${text}`);
       client.reply.limit = null;
       client.reply.truncate(replyStart);
-      client.reply.error(text);
-      return;
+      return client.reply.error(text);
     }
     log.warning(
       `=== REDIS BUG REPORT START: '${command.fullName}' failed, its client is disconnected; please report it ===`,
