@@ -24,7 +24,8 @@ function start(program: string, ...args: readonly string[]): ChildProcess & { ou
     spawn(program, args, {
       cwd: ROOT,
       detached: true,
-      env: { ...process.env, TMPDIR: temporary },
+      // npm would leave its own cache there.
+      env: { ...process.env, TMPDIR: temporary, NODE_DISABLE_COMPILE_CACHE: '1' },
       stdio: ['pipe', 'pipe', 'inherit'],
     }),
     { output: '' },

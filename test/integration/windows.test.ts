@@ -16,8 +16,6 @@ needs('wine', 'script');
 
 const PATIENTLY = { timeout: 150_000, interval: 200 };
 const CTRL_C = '\x03';
-/** Wine can run only an older Node than the servers accept (scripts/oracles.mjs). */
-const REPORT_SUPPORTED_NODE = "Object.defineProperty(process.versions, 'node', { value: '26.0.0' });";
 
 let installed: InstalledPackage;
 let environment: NodeJS.ProcessEnv;
@@ -112,7 +110,7 @@ beforeAll(async () => {
   environment = installed.environment({
     WINEPREFIX: join(installed.project, 'wine'),
     WINEDEBUG: '-all',
-    NODE_OPTIONS: `--require=Z:${installed.write('supported-node.cjs', REPORT_SUPPORTED_NODE)}`,
+    NODE_OPTIONS: `--require=Z:${join(ROOT, 'test', 'support', 'node-26-shim.cjs')}`,
     // Wine would offer to download these two, and add entries to the user's menu.
     WINEDLLOVERRIDES: 'mscoree,mshtml,winemenubuilder.exe=',
     DISPLAY: '',
