@@ -91,7 +91,7 @@ describe('docs/reference/library.md: the options of every client', () => {
 
   test.each(names)('%s', async (name, expressions) => {
     const library = { ioredis, iovalkey, 'node-redis': redis }[name]!;
-    const { default: _, ...exported } = library as { default?: unknown };
+    const { default: _, 'module.exports': __, ...exported } = library as Record<string, unknown>;
     const scope = { ...exported, topology, cluster, server };
     for (const expression of expressions) {
       const own = expression.replace('.ioredis()', name === 'iovalkey' ? '.iovalkey()' : '.ioredis()');

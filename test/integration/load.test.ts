@@ -40,8 +40,11 @@ test(
     );
     const headings = outputOf('docs/monitoring.md', 'load').match(/^(The load.*|[A-Z/ ]+)$/gm)!;
     expect(missingLines(headings.join('\n'), printed.output)).toEqual([]);
-    const { slowLog } = JSON.parse((await members.run('load', members.nameOf(3), '--json')).output) as Load;
+    const { slowLog, waits } = JSON.parse(
+      (await members.run('load', members.nameOf(3), '--json')).output,
+    ) as Load;
     expect(slowLog.filter(({ words }) => words[1] === SHOWN_KEY)).toMatchObject([{ clientName: NAME }]);
+    expect(waits?.proxies).toBe(3);
     const backup = await members.run('backup', members.nameOf(2), '--to', join(members.directory, 'backups'));
     expect(backup).toEqual({ status: 0, output: expect.stringContaining('1 key,') as string });
 

@@ -34,6 +34,8 @@ const LIMITS: Readonly<Record<string, number>> = {
   'Replica.dataset.ancestors': 32,
   'ReplicationIdLineage.origins': 32,
   'OwnershipRecords.lastMoves': 2048,
+  // Eight for each of two shards at three members.
+  'AdaptiveHeartbeatTimeout.roundTripsMs': 48,
 };
 /** These follow the cached scripts, or a window of time. */
 const DEPENDENT = /^(?:Closure\.|EncodedCall\.|LinkProbeHistory\.probes$|ForgottenNodes\.|ChunkPool\.)/;
