@@ -5,7 +5,7 @@ import { CarelessBackups } from './careless-backups.js';
 const SEEDS = Array.from({ length: 12 }, (_, at) => at + 1);
 const events: string[] = [];
 
-test.each(SEEDS)('no write is lost without consent, with seed %i', { timeout: 120_000 }, async (seed) => {
+test.each(SEEDS)('no write is lost without consent, with seed %i', async (seed) => {
   const run = new CarelessBackups(seed);
   await expect(run.run()).resolves.toBeUndefined();
   events.push(...run.events);

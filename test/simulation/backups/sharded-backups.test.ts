@@ -11,7 +11,6 @@ import { changeLayout, TWO_SHARDS, untilConverged } from '../../support/sharded-
 import { fill, hostsOfShard, vedette } from '../../support/sharded-operator.js';
 import { SimulatedBackups, type Named } from '../../support/simulated-backups.js';
 
-const LIMIT = { timeout: 180_000 };
 const LOGIN = { password: PASSWORD };
 
 function backedUp(members: string[]) {
@@ -30,7 +29,7 @@ function clusterOf(world: ServedWorld, shard: number): Named {
   return { mode: 'cluster', seeds };
 }
 
-test('a failover and a resharding end no history, and a restore does', LIMIT, async () => {
+test('a failover and a resharding end no history, and a restore does', async () => {
   const members = ['a', 'b', 'c'];
   const { world, backups, losses } = backedUp(members);
   const cluster = clusterOf(world, 1);
@@ -62,32 +61,28 @@ test('a failover and a resharding end no history, and a restore does', LIMIT, as
   ]);
 });
 
-test(
-  'a lost shard is restored from before its loss, although clients have written to it since',
-  LIMIT,
-  async () => {
-    const { world, backups, losses } = backedUp(['a', 'b', 'c', 'd', 'e', 'f']);
-    const cluster = clusterOf(world, 2);
-    const lost = hostsOfShard(world, 1);
-    const [{ host: survivor }] = cluster.seeds.filter(({ host }) => !lost.includes(host));
-    let follower = backups.follow(cluster);
-    await follower.untilCurrent();
-    for (const host of lost) world.loseDisk(host);
-    await follower.stop();
-    for (const host of lost) world.start(host);
-    follower = backups.follow(cluster);
-    await backups.pass(10_000);
-    expect(call(world, survivor, 'SET', '{a}during', 'write')).toBe('OK');
-    await backups.pass(3000);
-    await follower.stop();
-    expect(await backups.stringsAt(null)).toHaveProperty(['{a}during']);
+test('a lost shard is restored from before its loss, although clients have written to it since', async () => {
+  const { world, backups, losses } = backedUp(['a', 'b', 'c', 'd', 'e', 'f']);
+  const cluster = clusterOf(world, 2);
+  const lost = hostsOfShard(world, 1);
+  const [{ host: survivor }] = cluster.seeds.filter(({ host }) => !lost.includes(host));
+  let follower = backups.follow(cluster);
+  await follower.untilCurrent();
+  for (const host of lost) world.loseDisk(host);
+  await follower.stop();
+  for (const host of lost) world.start(host);
+  follower = backups.follow(cluster);
+  await backups.pass(10_000);
+  expect(call(world, survivor, 'SET', '{a}during', 'write')).toBe('OK');
+  await backups.pass(3000);
+  await follower.stop();
+  expect(await backups.stringsAt(null)).toHaveProperty(['{a}during']);
 
-    expect(await vedette(world, `group accept-loss ${survivor}`)).toMatchObject({ status: 0 });
-    expect(call(world, survivor, 'SET', '{b}new', 'write')).toBe('OK');
-    await backups.backUp(cluster, 0);
-    const [{ slots }] = await losses();
-    expect(slots).toEqual([[0, 8191]]);
-    await backups.restore({ ...cluster, login: LOGIN }, { slots: slotSetOf(slots!), replaces: false });
-    expect(call(world, survivor, 'DBSIZE')).toBe(10);
-  },
-);
+  expect(await vedette(world, `group accept-loss ${survivor}`)).toMatchObject({ status: 0 });
+  expect(call(world, survivor, 'SET', '{b}new', 'write')).toBe('OK');
+  await backups.backUp(cluster, 0);
+  const [{ slots }] = await losses();
+  expect(slots).toEqual([[0, 8191]]);
+  await backups.restore({ ...cluster, login: LOGIN }, { slots: slotSetOf(slots!), replaces: false });
+  expect(call(world, survivor, 'DBSIZE')).toBe(10);
+});

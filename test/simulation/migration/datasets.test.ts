@@ -4,7 +4,7 @@ import { migration } from './scripted-migration.js';
 
 const SOURCE = ['s1', 's2'];
 
-describe('a source that returns', { timeout: 60_000 }, () => {
+describe('a source that returns', () => {
   test.each([
     ['an older value', 'SET key:1 later'],
     ['a deleted key', 'DEL key:1'],
@@ -102,7 +102,7 @@ describe('a source that returns', { timeout: 60_000 }, () => {
   });
 });
 
-describe('a source without a fence', { timeout: 60_000 }, () => {
+describe('a source without a fence', () => {
   test.each([
     ['no write', 'GET key:1', 0],
     ['one write', 'SET key:1 stray', 1],
@@ -119,7 +119,7 @@ describe('a source without a fence', { timeout: 60_000 }, () => {
   });
 });
 
-describe('a clone of the target', { timeout: 60_000 }, () => {
+describe('a clone of the target', () => {
   test('takes no part in the migration, and can leave it', async () => {
     const { deployments, call, run } = migration();
     await run(null, 'follow');
@@ -149,7 +149,7 @@ describe('a clone of the target', { timeout: 60_000 }, () => {
   });
 });
 
-test('a source that may evict is only read with consent', { timeout: 60_000 }, async () => {
+test('a source that may evict is only read with consent', async () => {
   const { call, run } = migration();
   await run(null, 'follow');
   const usedBytes = Number(/used_memory:(\d+)/.exec(String(call('s1', 'INFO memory')))?.[1]);

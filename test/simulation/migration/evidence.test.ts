@@ -8,7 +8,7 @@ import { migration } from './scripted-migration.js';
 const libraryOf = (name: string): string =>
   `#!lua name=${name}\nredis.register_function('${name}', function() return 1 end)`;
 
-describe('the identity of a migration', { timeout: 60_000 }, () => {
+describe('the identity of a migration', () => {
   test('tells a detached replica from its source, although they share their history', async () => {
     const { deployments, call, run } = migration();
     await run(null, 'follow');
@@ -78,7 +78,7 @@ describe('the identity of a migration', { timeout: 60_000 }, () => {
   });
 });
 
-describe('a complete copy', { timeout: 60_000 }, () => {
+describe('a complete copy', () => {
   test.each(['servers', 'to-cluster'] as const)(
     'returns with its values and functions if the source is lost at any time of a new full copy (%s)',
     async (layout) => {
@@ -217,7 +217,7 @@ describe('a complete copy', { timeout: 60_000 }, () => {
   });
 });
 
-describe('the verification and the cutover', { timeout: 60_000 }, () => {
+describe('the verification and the cutover', () => {
   test.each(['spare', 'm2'])('notice the keys that an abandoned move has left at %s', async (receiver) => {
     const { world, call, run } = migration('from-cluster');
     const slot = keySlot('b');
@@ -250,7 +250,7 @@ describe('the verification and the cutover', { timeout: 60_000 }, () => {
   });
 });
 
-describe('the fence', { timeout: 60_000 }, () => {
+describe('the fence', () => {
   test('needs the real address of a replica behind NAT', async () => {
     const { deployments, run } = migration('nat');
     await run(null, 'follow');
@@ -311,18 +311,14 @@ describe('the fence', { timeout: 60_000 }, () => {
   );
 });
 
-test(
-  'the check warns of a source that refuses EVAL_RO only if it can evict',
-  { timeout: 60_000 },
-  async () => {
-    const { call, run } = migration();
-    const usedBytes = Number(/used_memory:(\d+)/.exec(String(call('s1', 'INFO memory')))?.[1]);
-    call('s1', `CONFIG SET maxmemory ${2 * usedBytes}`);
-    call('s1', 'ACL SETUSER default -eval_ro');
-    expect(await run(0, 'check')).not.toContain('EVAL_RO');
-    call('s1', 'CONFIG SET maxmemory-policy allkeys-lru');
-    expect(await run(0, 'check')).toMatch(/can evict keys, and the source refuses EVAL_RO/);
-    call('s1', 'ACL SETUSER default +eval_ro');
-    expect(await run(0, 'check')).not.toContain('EVAL_RO');
-  },
-);
+test('the check warns of a source that refuses EVAL_RO only if it can evict', async () => {
+  const { call, run } = migration();
+  const usedBytes = Number(/used_memory:(\d+)/.exec(String(call('s1', 'INFO memory')))?.[1]);
+  call('s1', `CONFIG SET maxmemory ${2 * usedBytes}`);
+  call('s1', 'ACL SETUSER default -eval_ro');
+  expect(await run(0, 'check')).not.toContain('EVAL_RO');
+  call('s1', 'CONFIG SET maxmemory-policy allkeys-lru');
+  expect(await run(0, 'check')).toMatch(/can evict keys, and the source refuses EVAL_RO/);
+  call('s1', 'ACL SETUSER default +eval_ro');
+  expect(await run(0, 'check')).not.toContain('EVAL_RO');
+});

@@ -4,7 +4,7 @@ import { migration } from './scripted-migration.js';
 
 const SHOP = 'ACL SETUSER shop on >word ~shop:* &news +@read +@write +publish (~other:* +get)';
 
-describe('the fence', { timeout: 60_000 }, () => {
+describe('the fence', () => {
   test('stops reads and messages at every server, also after a restart, until the rollback', async () => {
     const { deployments, world, call, run } = migration();
     const names = ['s1', 's2'];
@@ -111,7 +111,7 @@ describe('the fence', { timeout: 60_000 }, () => {
   });
 });
 
-describe('a rollback', { timeout: 60_000 }, () => {
+describe('a rollback', () => {
   test.each(['recorded', 'unrecorded'])(
     'revokes the logins that the target has revoked (%s users)',
     async (kind) => {

@@ -16,7 +16,7 @@ async function startAgain(migration: MigrationWorld): Promise<void> {
   await migration.run((context: MigrationContext) => abort(context, () => Promise.resolve(), null));
 }
 
-describe('a migration', { timeout: 120_000 }, () => {
+describe('a migration', () => {
   test('applies each write once across a failover of the target and its own restart', async () => {
     const migration = await cutoverAfterTargetFailover();
     migration.expectServing('target');

@@ -8,7 +8,7 @@ const SEEDS = Array.from(
   (_, index) => SEED + index,
 );
 
-test.each(SEEDS)('the random migration of seed %i breaks no rule', { timeout: 300_000 }, async (seed) => {
+test.each(SEEDS)('the random migration of seed %i breaks no rule', async (seed) => {
   const { violation, log } = await runMigration(seed);
   if (process.env.VEDETTE_TRACE === '1') console.log(log);
   expect(violation, log).toBeNull();

@@ -32,7 +32,7 @@ function separate(world: ServedWorld, host: string): void {
   world.advance(2000);
 }
 
-test('a fenced group refuses reads at every member until the rollback', { timeout: 120_000 }, async () => {
+test('a fenced group refuses reads at every member until the rollback', async () => {
   const world = await following();
   expect(await run(world, 0, 'cutover')).not.toContain('Warning');
   world.kill('a');
@@ -53,7 +53,7 @@ test('a fenced group refuses reads at every member until the rollback', { timeou
   await run(world, 0, 'abort --yes');
 });
 
-test('a group that was separated from the target has no migration', { timeout: 120_000 }, async () => {
+test('a group that was separated from the target has no migration', async () => {
   const world = await following();
   separate(world, 'x');
   expect(call(world, 'x', 'INCR', 'key')).toBe(2);

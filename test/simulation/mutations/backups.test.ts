@@ -60,16 +60,12 @@ const MUTATIONS: Record<string, [rule: string, apply: () => Patch[]]> = {
   ],
 };
 
-test.each(Object.entries(MUTATIONS))(
-  'the checker finds a violation if %s',
-  { timeout: 300_000 },
-  async (_, [rule, apply]) => {
-    for (const each of apply()) onTestFinished(() => each.remove());
-    const violations: string[] = [];
-    for (let seed = 1; seed <= MAX_SEEDS && !violations.includes(rule); seed++)
-      await new CarelessBackups(seed)
-        .run()
-        .catch(({ message }: Error) => violations.push(message.split(' ')[0]));
-    expect(violations).toContain(rule);
-  },
-);
+test.each(Object.entries(MUTATIONS))('the checker finds a violation if %s', async (_, [rule, apply]) => {
+  for (const each of apply()) onTestFinished(() => each.remove());
+  const violations: string[] = [];
+  for (let seed = 1; seed <= MAX_SEEDS && !violations.includes(rule); seed++)
+    await new CarelessBackups(seed)
+      .run()
+      .catch(({ message }: Error) => violations.push(message.split(' ')[0]));
+  expect(violations).toContain(rule);
+});

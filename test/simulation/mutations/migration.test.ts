@@ -45,14 +45,10 @@ const MUTATIONS: Record<string, () => Patch[]> = {
     ),
 };
 
-test.each(Object.entries(MUTATIONS))(
-  'the checker finds a violation if %s',
-  { timeout: 120_000 },
-  async (_, apply) => {
-    for (const each of apply()) onTestFinished(() => each.remove());
-    await expect(cutoverAfterTargetFailover()).rejects.toThrow('one-writable-side');
-  },
-);
+test.each(Object.entries(MUTATIONS))('the checker finds a violation if %s', async (_, apply) => {
+  for (const each of apply()) onTestFinished(() => each.remove());
+  await expect(cutoverAfterTargetFailover()).rejects.toThrow('one-writable-side');
+});
 
 interface RandomMutation {
   readonly apply: () => Patch[];

@@ -30,7 +30,7 @@ function missing(text: string, pattern: RegExp, page: string): string[] {
   return names.filter((name) => !words.has(name));
 }
 
-test('the pages are those that `npm run docs` writes', { timeout: 60_000 }, async () => {
+test('the pages are those that `npm run docs` writes', async () => {
   expect(COMMANDS).toBe(await commandsPage());
   expect(METRICS).toBe(metricsPage());
 });

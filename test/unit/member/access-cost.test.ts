@@ -68,19 +68,15 @@ function costsWith(userCount: number): Record<string, Record<string, number>> {
   return { changes, idle, return: { sentBytes, writtenBytes } };
 }
 
-test(
-  'changes, idle time and the return of a member cost the same with 12 users and with 2000',
-  { timeout: 300_000 },
-  () => {
-    observe(built.ConnectionEnd.prototype, 'write', (args) => {
-      const bytes = args[0] as Buffer;
-      // A server that starts tells its member the lines of `--config`.
-      if (!bytes.includes('"batch":null,"files":')) totals.sentBytes += bytes.length;
-    });
-    observe(JSON, 'stringify', (_, text) => (totals.jsonBytes += String(text).length));
-    const [few, many] = [costsWith(12), costsWith(2000)];
-    for (const [phase, costs] of Object.entries(few))
-      for (const [name, cost] of Object.entries(costs))
-        expect.soft(many[phase][name], `${name} of ${phase}`).toBeLessThanOrEqual(1.3 * cost);
-  },
-);
+test('changes, idle time and the return of a member cost the same with 12 users and with 2000', () => {
+  observe(built.ConnectionEnd.prototype, 'write', (args) => {
+    const bytes = args[0] as Buffer;
+    // A server that starts tells its member the lines of `--config`.
+    if (!bytes.includes('"batch":null,"files":')) totals.sentBytes += bytes.length;
+  });
+  observe(JSON, 'stringify', (_, text) => (totals.jsonBytes += String(text).length));
+  const [few, many] = [costsWith(12), costsWith(2000)];
+  for (const [phase, costs] of Object.entries(few))
+    for (const [name, cost] of Object.entries(costs))
+      expect.soft(many[phase][name], `${name} of ${phase}`).toBeLessThanOrEqual(1.3 * cost);
+});

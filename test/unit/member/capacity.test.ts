@@ -8,7 +8,6 @@ import { changeLayout, layoutAt, untilConverged } from '../../support/sharded-gr
 import { fill, restartWith, vedette } from '../../support/sharded-operator.js';
 
 const MB = 1024 * 1024;
-const LIMIT = { timeout: 120_000 };
 const CACHE = { ...THREE, directives: ['maxmemory-policy allkeys-lru'], maxMemoryBytes: 16 * MB };
 const SIX = ['a', 'b', 'c', 'd', 'e', 'f'];
 
@@ -24,52 +23,44 @@ function withSmallSpares(): ServedWorld {
   return world;
 }
 
-test(
-  'a move to smaller machines is refused, and members that get such a layout anyway wait',
-  LIMIT,
-  async () => {
-    const world = withSmallSpares();
-    expect(await vedette(world, 'group rebalance a --members d,e,f')).toMatchObject({
-      status: 1,
-      output: expect.stringMatching(/shard-1 would need about .* limit of 5 MB on d/),
-    });
-    expect(changeLayout(world, 'a', 1, SIX.slice(3))).toBeNull();
-    world.advance(20_000);
-    expect(world.conditionsOf('d').join()).toContain('shard-1 does not move to d:6379');
-    expect([layoutAt(world, 'a').shards[0].members.toSorted().join(), call(world, 'a', 'DBSIZE')]).toEqual([
-      'a:6379,b:6379,c:6379',
-      60,
-    ]);
-  },
-);
+test('a move to smaller machines is refused, and members that get such a layout anyway wait', async () => {
+  const world = withSmallSpares();
+  expect(await vedette(world, 'group rebalance a --members d,e,f')).toMatchObject({
+    status: 1,
+    output: expect.stringMatching(/shard-1 would need about .* limit of 5 MB on d/),
+  });
+  expect(changeLayout(world, 'a', 1, SIX.slice(3))).toBeNull();
+  world.advance(20_000);
+  expect(world.conditionsOf('d').join()).toContain('shard-1 does not move to d:6379');
+  expect([layoutAt(world, 'a').shards[0].members.toSorted().join(), call(world, 'a', 'DBSIZE')]).toEqual([
+    'a:6379,b:6379,c:6379',
+    60,
+  ]);
+});
 
-test(
-  'a replica with too little memory gets no switchover, and loses an election to a larger one',
-  LIMIT,
-  () => {
-    const world = new ServedWorld();
-    for (const host of THREE.members)
-      world.start(host, { ...CACHE, maxMemoryBytes: (host === 'b' ? 5 : 16) * MB });
-    untilReady(world, THREE.members);
-    fill(world, 'a', 15, 100_000);
-    world.until(
-      () => world.conditionsOf('b').join().includes('too little memory to become the master'),
-      LIMIT_MS,
-    );
-    world.advance(1000);
-    for (const next of ['c', 'a', 'c']) {
-      const [master] = world.masters;
-      world.kill(master);
-      expect([call(world, 'b', 'SET', 'k', '1'), world.masters]).toEqual(['OK', [next]]);
-      world.start(master);
-      untilReady(world, [master]);
-      world.advance(3000);
-    }
-    expect(call(world, 'b', 'DBSIZE')).toBe(61);
-  },
-);
+test('a replica with too little memory gets no switchover, and loses an election to a larger one', () => {
+  const world = new ServedWorld();
+  for (const host of THREE.members)
+    world.start(host, { ...CACHE, maxMemoryBytes: (host === 'b' ? 5 : 16) * MB });
+  untilReady(world, THREE.members);
+  fill(world, 'a', 15, 100_000);
+  world.until(
+    () => world.conditionsOf('b').join().includes('too little memory to become the master'),
+    LIMIT_MS,
+  );
+  world.advance(1000);
+  for (const next of ['c', 'a', 'c']) {
+    const [master] = world.masters;
+    world.kill(master);
+    expect([call(world, 'b', 'SET', 'k', '1'), world.masters]).toEqual(['OK', [next]]);
+    world.start(master);
+    untilReady(world, [master]);
+    world.advance(3000);
+  }
+  expect(call(world, 'b', 'DBSIZE')).toBe(61);
+});
 
-test('a small member that has to take over evicts nothing, until all members are small', LIMIT, () => {
+test('a small member that has to take over evicts nothing, until all members are small', () => {
   const world = new ServedWorld();
   const small = { ...CACHE, maxMemoryBytes: 5 * MB };
   for (const host of THREE.members) world.start(host, host === 'a' ? CACHE : small);
@@ -99,7 +90,7 @@ test('a small member that has to take over evicts nothing, until all members are
 test.each([
   ['a group', CACHE],
   ['a shard', { ...CACHE, shardCount: 1 }],
-])('small members that restart without the large master evict nothing: %s', LIMIT, (_name, options) => {
+])('small members that restart without the large master evict nothing: %s', (_name, options) => {
   const world = new ServedWorld();
   for (const host of THREE.members)
     world.start(host, { ...options, maxMemoryBytes: (host === 'a' ? 16 : 5) * MB });
@@ -117,7 +108,7 @@ test.each([
   }
 });
 
-test('a full cache keeps its limit after a restart without one member', LIMIT, () => {
+test('a full cache keeps its limit after a restart without one member', () => {
   const world = formed({ ...CACHE, maxMemoryBytes: 5 * MB });
   fill(world, 'a', 15, 100_000);
   world.advance(3000);
@@ -128,7 +119,7 @@ test('a full cache keeps its limit after a restart without one member', LIMIT, (
   expect(call(world, 'b', 'CONFIG', 'GET', 'memory-limit-floor')).toEqual(['memory-limit-floor', '0']);
 });
 
-test('the default budget follows the layout and not the flags, and idle servers count', LIMIT, async () => {
+test('the default budget follows the layout and not the flags, and idle servers count', async () => {
   const totalMemoryBytes = 500 * MB;
   const options: ServedOptions = { ...THREE, shardCount: 1, totalMemoryBytes };
   const world = formed(options);
@@ -147,7 +138,7 @@ test('the default budget follows the layout and not the flags, and idle servers 
   );
 });
 
-test('the members lower no limit below the data, whoever asks', LIMIT, () => {
+test('the members lower no limit below the data, whoever asks', () => {
   const world = formed({ ...CACHE, shardCount: 1 });
   fill(world, 'a', 25, 100_000);
   expect(changeLayout(world, 'a', 2)).toBeNull();
@@ -159,7 +150,7 @@ test('the members lower no limit below the data, whoever asks', LIMIT, () => {
   expect(call(world, 'a', 'DBSIZE')).toBe(100);
 });
 
-test('the advice for an interrupted change leads to its goal', LIMIT, async () => {
+test('the advice for an interrupted change leads to its goal', async () => {
   const world = formed({ members: SIX.slice(0, 4), shardCount: 1 });
   expect(changeLayout(world, 'a', 1, ['b', 'c', 'd'])).toBeNull();
   untilConverged(world, SIX.slice(0, 4));
@@ -171,7 +162,7 @@ test('the advice for an interrupted change leads to its goal', LIMIT, async () =
   expect(layoutAt(world, 'a').machines).toEqual(['b:6379', 'c:6379', 'd:6379']);
 });
 
-test('a shorter list puts no more servers on a machine than its memory holds', LIMIT, () => {
+test('a shorter list puts no more servers on a machine than its memory holds', () => {
   const options = { members: SIX.slice(0, 4), shardCount: 4, totalMemoryBytes: 400 * MB };
   const world = formed(options);
   restartWith(world, THREE.members, options);

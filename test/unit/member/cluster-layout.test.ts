@@ -7,7 +7,6 @@ import { formed, LIMIT_MS, untilReady } from '../../support/served-calls.js';
 
 const NINE = [...'abcdefghi'];
 const TWELVE = [...NINE, ...'jkl'];
-const LIMIT = { timeout: 120_000 };
 const optionsFor = (members: string[]) => ({ members, isCluster: true, hasMembersFile: true });
 const layoutAt = (world: ServedWorld, host: string) => world.machine(host).member!.report.group!.layout!;
 
@@ -15,7 +14,7 @@ function giveList(world: ServedWorld, members: string[]): void {
   for (const host of members) world.virtualWorld.host(host).disk.put(MEMBERS_PATH, members.join());
 }
 
-test('a member with an empty disk does not drop an unlisted shard that still has slots', LIMIT, () => {
+test('a member with an empty disk does not drop an unlisted shard that still has slots', () => {
   const world = formed(optionsFor(TWELVE));
   giveList(world, NINE);
   world.advance(3000);
@@ -28,7 +27,7 @@ test('a member with an empty disk does not drop an unlisted shard that still has
   expect(TWELVE.filter((host) => !world.isReady(host))).toEqual([]);
 });
 
-test('half of the members can stop together when their shards have no slots', LIMIT, () => {
+test('half of the members can stop together when their shards have no slots', () => {
   const [added, all] = [[...'jklmnopqr'], [...'abcdefghijklmnopqr']];
   const world = formed(optionsFor(NINE));
   for (const host of added) world.start(host, optionsFor(all));
@@ -39,7 +38,7 @@ test('half of the members can stop together when their shards have no slots', LI
   world.until(() => NINE.every((host) => layoutAt(world, host).shards.length === 3), LIMIT_MS);
 });
 
-test('the first member is replaced while it runs with the former list', LIMIT, () => {
+test('the first member is replaced while it runs with the former list', () => {
   const next = [...NINE.slice(1), 'j'];
   const world = formed(optionsFor(NINE));
   world.start('j', optionsFor(next));
@@ -49,7 +48,7 @@ test('the first member is replaced while it runs with the former list', LIMIT, (
   expect(layoutAt(world, 'j').voters?.map(({ name }) => shortName(name))).toEqual(next);
 });
 
-test('after the loss of most members the layout waits for accept-loss', LIMIT, async () => {
+test('after the loss of most members the layout waits for accept-loss', async () => {
   const [lost, added] = [[...'bcefh'], [...'jklmn']];
   const next = NINE.map((host) => added[lost.indexOf(host)] ?? host);
   const world = formed(optionsFor(NINE));
@@ -68,7 +67,7 @@ test('after the loss of most members the layout waits for accept-loss', LIMIT, a
   untilReady(world, next);
 });
 
-test('new members find the master of their shard after it has lost its place', LIMIT, () => {
+test('new members find the master of their shard after it has lost its place', () => {
   const next = [...'abcfghijk'];
   const world = formed(optionsFor(NINE));
   expect(world.masters).toContain('d');

@@ -22,7 +22,6 @@ import {
   vedette,
 } from '../../support/sharded-operator.js';
 
-const LIMIT = { timeout: 120_000 };
 const FIVE = { ...TWO_SHARDS, members: ['a', 'b', 'c', 'd', 'e'] };
 const SIX = { ...TWO_SHARDS, members: [...FIVE.members, 'f'] };
 
@@ -49,39 +48,31 @@ function afterShortenedList() {
   return { world, master, lagging, survivors };
 }
 
-test(
-  'a shard without a master keeps its machines, so one that returns brings the last write back',
-  LIMIT,
-  async () => {
-    const { world, master, survivors } = afterShortenedList();
-    world.start(master);
-    expect(call(world, survivors[0], 'GET', '{b}last')).toBe('acknowledged');
-    untilConverged(world, survivors);
-    await untilHealthy(world, survivors[0]);
-    expect(call(world, survivors[0], 'DBSIZE')).toBe(9);
-  },
-);
+test('a shard without a master keeps its machines, so one that returns brings the last write back', async () => {
+  const { world, master, survivors } = afterShortenedList();
+  world.start(master);
+  expect(call(world, survivors[0], 'GET', '{b}last')).toBe('acknowledged');
+  untilConverged(world, survivors);
+  await untilHealthy(world, survivors[0]);
+  expect(call(world, survivors[0], 'DBSIZE')).toBe(9);
+});
 
-test(
-  'after accept-loss the shard gets new machines, and one that returns keeps its files',
-  LIMIT,
-  async () => {
-    const { world, master, lagging, survivors } = afterShortenedList();
-    const { status, output } = await vedette(world, `group accept-loss ${lagging}`);
-    expect([status, output]).toEqual([
-      0,
-      expect.stringMatching(/shard-1: This continues with the 4 keys of .* may lack the last writes/),
-    ]);
-    untilConverged(world, survivors);
-    await untilHealthy(world, lagging);
-    world.start(master);
-    world.advance(20_000);
-    expect(directoriesAt(world, master).join()).toContain('shard-1');
-    expect(call(world, lagging, 'DBSIZE')).toBe(8);
-  },
-);
+test('after accept-loss the shard gets new machines, and one that returns keeps its files', async () => {
+  const { world, master, lagging, survivors } = afterShortenedList();
+  const { status, output } = await vedette(world, `group accept-loss ${lagging}`);
+  expect([status, output]).toEqual([
+    0,
+    expect.stringMatching(/shard-1: This continues with the 4 keys of .* may lack the last writes/),
+  ]);
+  untilConverged(world, survivors);
+  await untilHealthy(world, lagging);
+  world.start(master);
+  world.advance(20_000);
+  expect(directoriesAt(world, master).join()).toContain('shard-1');
+  expect(call(world, lagging, 'DBSIZE')).toBe(8);
+});
 
-test('a machine that was replaced in its absence keeps its files for a time', LIMIT, async () => {
+test('a machine that was replaced in its absence keeps its files for a time', async () => {
   const four = { ...TWO_SHARDS, shardCount: 1, members: ['a', 'b', 'c', 'd'] };
   const world = formed(four);
   fill(world, 'a', 1);
@@ -142,7 +133,7 @@ function afterStalledMove(stalledShards: readonly number[]) {
   return { world, survivor };
 }
 
-test('status and accept-loss name the slots that the remaining replica never received', LIMIT, async () => {
+test('status and accept-loss name the slots that the remaining replica never received', async () => {
   const { world, survivor } = afterStalledMove([2]);
   expect((await vedette(world, `status ${survivor}`)).output).toContain('all keys of slots 8192-16383');
   expect((await vedette(world, `group accept-loss ${survivor} --dry-run`)).output).toMatch(
@@ -157,7 +148,7 @@ test('status and accept-loss name the slots that the remaining replica never rec
   expect([call(world, survivor, 'DBSIZE'), call(world, survivor, 'SET', 'a', '1')]).toEqual([20, 'OK']);
 });
 
-test('slots stay with an outdated replica that still has their keys', LIMIT, async () => {
+test('slots stay with an outdated replica that still has their keys', async () => {
   const { world, survivor } = afterStalledMove([1, 2]);
   const { status, output } = await vedette(world, `group accept-loss ${survivor}`);
   expect([status, output]).toEqual([0, expect.not.stringContaining('all keys')]);
@@ -165,7 +156,7 @@ test('slots stay with an outdated replica that still has their keys', LIMIT, asy
   expect([call(world, survivor, 'DBSIZE'), call(world, survivor, 'EXISTS', '{a}1')]).toEqual([40, 1]);
 });
 
-test('a shard that has lost all disks is emptied on request, while the other one serves', LIMIT, async () => {
+test('a shard that has lost all disks is emptied on request, while the other one serves', async () => {
   const world = formed(SIX);
   const [[intact], lost] = [hostsOfShard(world, 1), hostsOfShard(world, 2)];
   fill(world, intact, 1);
@@ -184,7 +175,7 @@ test('a shard that has lost all disks is emptied on request, while the other one
   expect(call(world, intact, 'GET', '{b}n')).toBe('1');
 });
 
-test('a shard is not emptied while one of its machines is silent', LIMIT, async () => {
+test('a shard is not emptied while one of its machines is silent', async () => {
   const world = formed(SIX);
   const [silent, ...lost] = hostsOfShard(world, 2);
   fill(world, silent, 1);
@@ -201,7 +192,7 @@ test('a shard is not emptied while one of its machines is silent', LIMIT, async 
   expect(call(world, silent, 'DBSIZE')).toBe(4);
 });
 
-test('a shard of a --cluster that has lost all disks is emptied on request', LIMIT, async () => {
+test('a shard of a --cluster that has lost all disks is emptied on request', async () => {
   const world = formed({ members: 'abcdefghi'.split(''), isCluster: true });
   const lost = world.machine('a').member!.report.group!.layout!.shards[1].members.map((name) => name[0]);
   replaceDisks(world, lost);
@@ -212,7 +203,7 @@ test('a shard of a --cluster that has lost all disks is emptied on request', LIM
   await untilHealthy(world, 'a');
 });
 
-test('the replacement of a lost machine is ready only when the next restart is safe', LIMIT, () => {
+test('the replacement of a lost machine is ready only when the next restart is safe', () => {
   const world = formed(TWO_SHARDS);
   const options = { ...TWO_SHARDS, members: ['a', 'b', 'd'] };
   fill(world, 'a', 1);
@@ -227,23 +218,19 @@ test('the replacement of a lost machine is ready only when the next restart is s
   }
 });
 
-test(
-  'a new disk under a shorter list does not wait for a replacement that needs the other restarts',
-  LIMIT,
-  () => {
-    const world = formed({ ...FIVE, members: FIVE.members.slice(0, 4), shardCount: 4 });
-    world.kill('d');
-    world.loseDisk('a');
-    world.start('a', { ...TWO_SHARDS, shardCount: 4 });
-    world.until(() => world.isReady('a'), LIMIT_MS);
-    expect(layoutAt(world, 'a').machines).toContain('d:6379');
-  },
-);
+test('a new disk under a shorter list does not wait for a replacement that needs the other restarts', () => {
+  const world = formed({ ...FIVE, members: FIVE.members.slice(0, 4), shardCount: 4 });
+  world.kill('d');
+  world.loseDisk('a');
+  world.start('a', { ...TWO_SHARDS, shardCount: 4 });
+  world.until(() => world.isReady('a'), LIMIT_MS);
+  expect(layoutAt(world, 'a').machines).toContain('d:6379');
+});
 
 test.each([
   ['a whole shard', SIX, 3, 4],
   ['two of three', TWO_SHARDS, 2, 8],
-])('half of the machines or more get new names: %s', LIMIT, async (_name, options, lostCount, keyCount) => {
+])('half of the machines or more get new names: %s', async (_name, options, lostCount, keyCount) => {
   const world = formed(options);
   fill(world, 'a', 2);
   const lost = hostsOfShard(world, 2).slice(-lostCount);
@@ -266,7 +253,7 @@ test.each([
   expect(call(world, members[0], 'DBSIZE')).toBe(keyCount);
 });
 
-test('new members whose list has lost all old ones say so, and name a list that works', LIMIT, async () => {
+test('new members whose list has lost all old ones say so, and name a list that works', async () => {
   const world = formed(TWO_SHARDS);
   fill(world, 'a', 2);
   const added = ['d', 'e', 'f'];
@@ -285,7 +272,7 @@ test('new members whose list has lost all old ones say so, and name a list that 
   expect([hostsOfShard(world, 1), call(world, 'd', 'DBSIZE')]).toEqual([added, 8]);
 });
 
-test('empty members form no new group while an unlisted one has the data', LIMIT, async () => {
+test('empty members form no new group while an unlisted one has the data', async () => {
   const world = formed(TWO_SHARDS);
   fill(world, 'a', 2);
   world.advance(3000);
@@ -301,7 +288,7 @@ test('empty members form no new group while an unlisted one has the data', LIMIT
   expect(call(world, 'd', 'DBSIZE')).toBe(8);
 });
 
-test('a master without its vote continues its group, so replicas without data follow it', LIMIT, async () => {
+test('a master without its vote continues its group, so replicas without data follow it', async () => {
   const world = formed(TWO_SHARDS);
   fill(world, 'a', 2);
   const [master] = world.mastersOf(1);
@@ -321,7 +308,7 @@ test('a master without its vote continues its group, so replicas without data fo
   expect(call(world, master, 'DBSIZE')).toBe(8);
 });
 
-test('disks that return after accept-loss do not bring their layout back', LIMIT, async () => {
+test('disks that return after accept-loss do not bring their layout back', async () => {
   const world = formed(TWO_SHARDS);
   fill(world, 'a', 2);
   world.kill('c');

@@ -41,7 +41,7 @@ test('a shard comes and goes while the other members and their servers keep runn
   world.until(() => NINE.every((host) => world.conditionsOf(host).length === 0), LIMIT_MS);
   world.until(() => reportOf('l').phase === 'retired', LIMIT_MS);
   expect(NINE.filter((host, index) => world.serverOf(host) !== servers[index])).toEqual([]);
-}, 120_000);
+});
 
 test.each([
   ['', 'has no data member'],

@@ -12,7 +12,7 @@ let worlds: Record<'group' | 'cluster', ServedWorld>;
 
 beforeAll(() => {
   worlds = { group: formed(), cluster: formed({ members: NINE, isCluster: true }) };
-}, 120_000);
+});
 
 function loggedIn(world: ServedWorld, host: string, port = 6379): ReturnType<typeof connect> {
   const ask = connect(world, host, port);

@@ -17,7 +17,6 @@ import { ScriptedTerminal } from '../../support/scripted-terminal.js';
 import { call, connect, formed, THREE, untilReady } from '../../support/served-calls.js';
 
 const A = parseMemberName('a');
-const LIMIT = { timeout: 120_000 };
 /** One in each quarter of the slots. */
 const TAGS = ['b', 'c', 'd', 'a'];
 
@@ -68,35 +67,31 @@ function inZones(zones: Record<string, string>, shardCount: number): ServedWorld
   return world;
 }
 
-test(
-  'a resharding continues after an interruption, and ends although the named member is lost',
-  LIMIT,
-  async () => {
-    const world = formed({ ...THREE, shardCount: 1 });
-    for (const tag of TAGS) fill(world, tag, 10, 10);
-    call(
-      world,
-      'b',
-      'FUNCTION',
-      'LOAD',
-      "#!lua name=keys\nredis.register_function('first', function(keys) return keys[1] end)",
-    );
-    expect(await change(world, { shards: 3, dryRun: true })).toMatch(
-      /shard-3: add on.*Would move 5461 slots.*Nothing was changed/s,
-    );
-    expect(await status(world)).not.toContain('shard-2');
+test('a resharding continues after an interruption, and ends although the named member is lost', async () => {
+  const world = formed({ ...THREE, shardCount: 1 });
+  for (const tag of TAGS) fill(world, tag, 10, 10);
+  call(
+    world,
+    'b',
+    'FUNCTION',
+    'LOAD',
+    "#!lua name=keys\nredis.register_function('first', function(keys) return keys[1] end)",
+  );
+  expect(await change(world, { shards: 3, dryRun: true })).toMatch(
+    /shard-3: add on.*Would move 5461 slots.*Nothing was changed/s,
+  );
+  expect(await status(world)).not.toContain('shard-2');
 
-    expect(await change(world, { shards: 3 }, (output) => output.includes('Moved'))).not.toContain('100%');
-    const output = await change(world, { shards: 3 }, (text) => {
-      if (text.includes('Moved') && world.isRunning('a')) world.kill('a');
-    });
-    expect(output).toMatch(/100%.*The group has 3 shards on 3 machines\.\n$/s);
-    expect(call(world, 'b', 'DBSIZE')).toBe(40);
-    expect(TAGS.map((tag) => call(world, 'b', 'FCALL', 'first', '1', tag))).toEqual(TAGS);
-  },
-);
+  expect(await change(world, { shards: 3 }, (output) => output.includes('Moved'))).not.toContain('100%');
+  const output = await change(world, { shards: 3 }, (text) => {
+    if (text.includes('Moved') && world.isRunning('a')) world.kill('a');
+  });
+  expect(output).toMatch(/100%.*The group has 3 shards on 3 machines\.\n$/s);
+  expect(call(world, 'b', 'DBSIZE')).toBe(40);
+  expect(TAGS.map((tag) => call(world, 'b', 'FCALL', 'first', '1', tag))).toEqual(TAGS);
+});
 
-test('a machine without power does not delay each step, and no status calls it running', LIMIT, async () => {
+test('a machine without power does not delay each step, and no status calls it running', async () => {
   const world = formed({ ...THREE, shardCount: 2, downAfterMs: 3000, watchesMachines: true });
   world.losePower('c');
   world.advance(5000);
@@ -109,7 +104,7 @@ test('a machine without power does not delay each step, and no status calls it r
   expect(world.nowMs - startMs).toBeLessThan(15_000);
 });
 
-test('data that would not fit stop a resharding before it starts, or else at the target', LIMIT, async () => {
+test('data that would not fit stop a resharding before it starts, or else at the target', async () => {
   const world = formed({ ...THREE, shardCount: 1, directives: ['maxmemory-policy allkeys-lru'] });
   call(world, 'b', 'CONFIG', 'SET', 'maxmemory', '16mb');
   fill(world, 'a', 80, 100_000);
@@ -124,7 +119,7 @@ test('data that would not fit stop a resharding before it starts, or else at the
   expect(call(world, 'b', 'DBSIZE')).toBe(160);
 });
 
-test('a move key by key evicts nothing, and a rebalancing completes it', LIMIT, async () => {
+test('a move key by key evicts nothing, and a rebalancing completes it', async () => {
   const world = formed({ ...THREE, shardCount: 2, directives: ['maxmemory-policy allkeys-lru'] });
   call(world, 'b', 'CONFIG', 'SET', 'maxmemory', '12mb');
   fill(world, 'a', 1, 4_000_000);
@@ -148,27 +143,23 @@ test('a move key by key evicts nothing, and a rebalancing completes it', LIMIT, 
   expect(call(world, 'b', 'EXISTS', '{a}1', '{b}1')).toBe(2);
 });
 
-test(
-  'a rebalancing drains a machine and fills it again, and the verdict follows the zones',
-  LIMIT,
-  async () => {
-    const world = inZones({ a: 'east', b: 'east', c: 'west', d: 'north' }, 2);
-    for (const tag of TAGS) fill(world, tag, 10, 10);
-    expect(await status(world)).toMatch(/^HEALTHY.* any one member or zone\..*shard-2 \(8192 slots\)/);
-    expect(await change(world, { members: 'a,b,c,d', only: 'before' })).toBe('No server has to move.\n');
-    expect(await change(world, { members: 'a,b,c', only: 'before' })).toMatch(
-      /shard-1: move from d to.* on 3 machines/s,
-    );
-    world.advance(10_000);
-    expect(await status(world)).toMatch(
-      /^AT RISK: The zone east has the majority of shard-1 and shard-2.* d spare up .*group rebalance a/,
-    );
-    expect(await change(world, {})).toContain('on 4 machines');
-    expect(call(world, 'b', 'DBSIZE')).toBe(40);
-  },
-);
+test('a rebalancing drains a machine and fills it again, and the verdict follows the zones', async () => {
+  const world = inZones({ a: 'east', b: 'east', c: 'west', d: 'north' }, 2);
+  for (const tag of TAGS) fill(world, tag, 10, 10);
+  expect(await status(world)).toMatch(/^HEALTHY.* any one member or zone\..*shard-2 \(8192 slots\)/);
+  expect(await change(world, { members: 'a,b,c,d', only: 'before' })).toBe('No server has to move.\n');
+  expect(await change(world, { members: 'a,b,c', only: 'before' })).toMatch(
+    /shard-1: move from d to.* on 3 machines/s,
+  );
+  world.advance(10_000);
+  expect(await status(world)).toMatch(
+    /^AT RISK: The zone east has the majority of shard-1 and shard-2.* d spare up .*group rebalance a/,
+  );
+  expect(await change(world, {})).toContain('on 4 machines');
+  expect(call(world, 'b', 'DBSIZE')).toBe(40);
+});
 
-test('status and verify name shards and machines', LIMIT, async () => {
+test('status and verify name shards and machines', async () => {
   const world = formed({ ...THREE, shardCount: 2 });
   const check = (command: typeof verify, host: string): Promise<string> =>
     run(world, (access, terminal) =>

@@ -16,27 +16,23 @@ const FAULTS: readonly ((world: ServedWorld, host: string) => (() => void) | voi
   (world, host) => world.virtualWorld.network.partition([host]),
 ];
 
-test.each([1, 2, 3])(
-  'no write fails, is lost or is repeated with the seed %i',
-  { timeout: 120_000 },
-  (seed) => {
-    const world = formed({ ...TWO_SHARDS, members }, new ServedWorld({ seed }));
-    const random = world.virtualWorld.randomFor('faults');
-    world.startSidecarProxy('app', { members });
-    whileWriting(world, 'app', () => {
-      for (let round = 0; round < 3; round++) {
-        const unused = oneOf(random, [...members, 'none']);
-        const machines = members.filter((host) => host !== unused);
-        expect(changeLayout(world, oneOf(random, members), oneOf(random, [2, 3]), machines)).toBeNull();
-        world.advance(random.integer(2000));
-        const victim = oneOf(random, members);
-        const remedy = oneOf(random, FAULTS)(world, victim);
-        world.advance(random.integer(5000));
-        remedy?.();
-        world.start(victim);
-        world.advance(3000);
-        untilConverged(world, members);
-      }
-    });
-  },
-);
+test.each([1, 2, 3])('no write fails, is lost or is repeated with the seed %i', (seed) => {
+  const world = formed({ ...TWO_SHARDS, members }, new ServedWorld({ seed }));
+  const random = world.virtualWorld.randomFor('faults');
+  world.startSidecarProxy('app', { members });
+  whileWriting(world, 'app', () => {
+    for (let round = 0; round < 3; round++) {
+      const unused = oneOf(random, [...members, 'none']);
+      const machines = members.filter((host) => host !== unused);
+      expect(changeLayout(world, oneOf(random, members), oneOf(random, [2, 3]), machines)).toBeNull();
+      world.advance(random.integer(2000));
+      const victim = oneOf(random, members);
+      const remedy = oneOf(random, FAULTS)(world, victim);
+      world.advance(random.integer(5000));
+      remedy?.();
+      world.start(victim);
+      world.advance(3000);
+      untilConverged(world, members);
+    }
+  });
+});

@@ -76,7 +76,7 @@ describe('sentinels that lose power at any moment of a failover', () => {
       ),
       { numRuns: 40 },
     );
-  }, 120_000);
+  });
 });
 
 describe('a restarted sentinel', () => {

@@ -161,7 +161,7 @@ describe.each(Object.keys(ROLES) as Role[])('a %s', (role) => {
       }
     }
     expect(differences).toEqual([]);
-  }, 120_000);
+  });
 });
 
 it('a master that starts with min-replicas-to-write refuses writes without replicas', () => {

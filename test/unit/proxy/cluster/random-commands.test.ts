@@ -151,7 +151,6 @@ function comparable(
 
 it.each(Array.from({ length: RUNS }, (_, run) => run))(
   'gives the replies and the data of one server, run %i',
-  { timeout: 120_000 },
   (run) => {
     const seed = `${SEED} ${run}`;
     const random = new SeededRandom(seed);

@@ -63,7 +63,7 @@ describe('a replica whose network fails', () => {
       ),
       { numRuns: 60 },
     );
-  }, 120_000);
+  });
 
   it.each([
     ['', 0],
