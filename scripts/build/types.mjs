@@ -1,9 +1,12 @@
 /** The type declarations of the package. */
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
-import { dist, write } from './dist.mjs';
+import { dist, root, write } from './dist.mjs';
 
 const TYPES = join(dist, 'types');
+const IMPORT = /(?:^(?:import|export|\}).* from |^import |\bimport\()['"]([^'"]+)['"]/gm;
+const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
 /**
  * The types are those of a CommonJS package, which both kinds of modules may use. So TypeScript treats an imported and
@@ -19,10 +22,13 @@ export function describeTypes() {
 function removeUnreachable(entries) {
   const reached = new Set(entries);
   for (const path of reached) {
-    for (const [, module] of readFileSync(path, 'utf8').matchAll(
-      /(?:from |import[ (])['"](\.[^'"]*)\.js['"]/g,
-    ))
-      reached.add(join(dirname(path), `${module}.d.ts`));
+    for (const [, module] of readFileSync(path, 'utf8').matchAll(IMPORT)) {
+      if (module.startsWith('.')) reached.add(join(dirname(path), module.replace(/js$/, 'd.ts')));
+      else if (!isBuiltin(module) && !(module in dependencies))
+        throw new Error(
+          `The public types reach ${path}, which imports ${module}. Users do not install that.`,
+        );
+    }
   }
   removeOthers(TYPES, reached);
 }

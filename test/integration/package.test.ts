@@ -94,11 +94,13 @@ test('the SBOM lists every library that the source imports, and the declared ver
 });
 
 test('the bundles need no other package', () => {
+  // A call in brackets is a part of a message of AWS's SDK.
   const required = packed
     .filter((name) => /^dist.*\.cjs$/.test(name))
-    .flatMap((name) => packedText(name).match(/(?<=\b(?:__)?require\(")[^."][^"]*/g) ?? []);
+    .flatMap((name) => packedText(name).match(/(?<=[^[]\b(?:__)?require\(")[^."][^"]*/g) ?? []);
   expect(required).toContain('node:net');
-  expect(required.filter((name) => !isBuiltin(name))).toEqual([]);
+  // https-proxy-agent loads this only with its option `negotiate`, which is not set.
+  expect(required.filter((name) => !isBuiltin(name))).toEqual(['kerberos']);
 });
 
 test('README.md installs the file that `npm pack` makes', () => {

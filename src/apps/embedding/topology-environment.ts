@@ -2,10 +2,8 @@
  * The environment of a started topology: the platform of its members (this process or separate processes), link
  * faults, the timeline, and the resources to free at the end.
  */
-import {
-  LocalFailoverObserver,
-  type LocalTopology,
-} from '../../operations/monitoring/live/local-failover-observer.js';
+import { LocalFailoverObserver } from '../../operations/monitoring/live/local-failover-observer.js';
+import type { LocalTopology } from '../../operations/monitoring/live/local-topology.js';
 import { LinkFaults } from '../topologies/control/link-faults.js';
 import type { Roles } from '../topologies/control/roles.js';
 import { Timeline } from '../topologies/control/timeline.js';

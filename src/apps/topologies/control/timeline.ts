@@ -1,6 +1,6 @@
 /** The timeline of a topology: the faults of a test and the steps of failovers, in order. */
 import type { FailoverEvent } from '../../../failover/events.js';
-import type { ObservedStep } from '../../../operations/monitoring/live/local-failover-observer.js';
+import type { ObservedStep } from '../../../operations/monitoring/live/local-topology.js';
 
 /** A fault that a test injected, or its end. */
 export type Fault =

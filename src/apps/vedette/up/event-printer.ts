@@ -3,10 +3,8 @@
  * printed once, unless the output is verbose.
  */
 import { STEPS } from '../../../failover/steps.js';
-import type {
-  LocalFailoverObserver,
-  ObservedStep,
-} from '../../../operations/monitoring/live/local-failover-observer.js';
+import type { LocalFailoverObserver } from '../../../operations/monitoring/live/local-failover-observer.js';
+import type { ObservedStep } from '../../../operations/monitoring/live/local-topology.js';
 import {
   describeEvent,
   type LiveStep,

@@ -7,7 +7,7 @@ import { isError } from '../../../base/platform/is-error.js';
 import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import type { ShardedLayout } from '../../../member/model/shard-layout.js';
 import { serverAddress, type MemberName } from '../../../member/model/member-list.js';
-import type { LocalMember } from '../../../operations/monitoring/live/local-failover-observer.js';
+import type { LocalMember } from '../../../operations/monitoring/live/local-topology.js';
 import { DEFAULT_TIMEOUT_MS } from '../../../operations/monitoring/reading/topology-survey.js';
 import { coversSlot } from '../../topologies/cluster/cluster-view.js';
 import { running } from '../../topologies/control/roles.js';

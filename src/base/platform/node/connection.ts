@@ -9,13 +9,7 @@
  * gets only the bytes that the kernel does not accept immediately.
  */
 import { writeSync, writevSync } from 'node:fs';
-import {
-  type OnReadOpts,
-  Socket,
-  type BoundSocket,
-  type SocketConstructorOpts,
-  type TcpSocketConnectOpts,
-} from 'node:net';
+import { type OnReadOpts, Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from 'node:net';
 import { IGNORING_HANDLER } from '../ignoring-handler.js';
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform.js';
 import type { ReadBuffer } from './read-buffer.js';
@@ -65,7 +59,7 @@ export function acceptConnection(
   const handle = detachHandle(accepted);
   const connection = new NodeConnection(IGNORING_HANDLER, readBuffer, localPath, (onread) => {
     // The option is declared only for a BoundSocket, but takes any handle.
-    const adopted = handle as unknown as BoundSocket;
+    const adopted = handle as unknown as SocketConstructorOpts['handle'];
     return new Socket({ ...socketOptions(onread), handle: adopted, readable: true, writable: true });
   });
   if (HAS_SYSTEM_DESCRIPTORS) connection.directDescriptor = connection.descriptor;

@@ -2,52 +2,16 @@
  * The observer of a topology that this program has started. It can see more: the logs of the nodes, their views at short
  * intervals, and the master that a client finds.
  */
-import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import { formatAddress } from '../../../client/address.js';
 import { parseClusterNodes } from '../../../client/cluster-nodes.js';
-import type { ClientPlatform } from '../../../client/connection.js';
 import { credentialsFromText } from '../../../client/credentials.js';
 import { MasterDiscovery } from '../../../client/master-discovery.js';
-import type { Reply } from '../../../client/reply.js';
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import { readClusterLogLine } from './cluster-log.js';
 import { LogTailer } from './log-tailer.js';
 import { FailoverObserver } from './failover-observer.js';
 import type { LiveStep, Nodes } from './failover-event-translation.js';
-
-/** A step in the form of `up --json` and `timeline()`. */
-export interface ObservedStep {
-  /** Wall-clock time in milliseconds since the Unix epoch. */
-  readonly timeMs: number;
-  /** The name of the instance that observed the step, or `client`. */
-  readonly observer: string;
-  readonly event: string;
-  readonly detail: string;
-}
-
-export interface LocalMember {
-  readonly name: string;
-  readonly role: string;
-  readonly engine: unknown;
-  readonly state: string;
-  /** An address of the instance that injected network faults do not affect. */
-  readonly address: HostAndPort;
-  readonly announced: HostAndPort;
-  /** The instance's log file; absent if it has none of its own. */
-  readonly logFile?: string;
-  call(...args: string[]): Promise<Reply>;
-}
-
-export interface LocalTopology {
-  readonly members: readonly LocalMember[];
-  /** The master's name at the sentinels; absent in a cluster. */
-  readonly masterName?: string;
-  readonly logins: Logins;
-  forClients(): ClientPlatform;
-}
-
-type Logins = Readonly<
-  Record<'server' | 'sentinel', { readonly username?: string; readonly password?: string }>
->;
+import type { LocalMember, LocalTopology, Logins, ObservedStep } from './local-topology.js';
 
 export function discoveryLogins({ server, sentinel }: Logins) {
   return {
