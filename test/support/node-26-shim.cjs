@@ -16,3 +16,5 @@ for (const { prototype } of [Map, WeakMap]) {
 }
 addMethod(RegExp, 'escape', (text) => text.replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&'));
 Object.defineProperty(process.versions, 'node', { value: '26.0.0' });
+// Wine's console has no title, and this release aborts when it reads an empty one.
+process.title = 'node';
