@@ -84,7 +84,7 @@ export class ShardLayoutController {
       this.finish('most machines do not answer or have new disks, so the layout was not changed; try again');
     const isCoordinator =
       localMember.name === acceptorsOf(layout).find((name) => groupView.reportOf(name)?.phase === 'running');
-    const facts = this.lastingFacts(groupView, layout);
+    const facts = this.sustainedConditions(groupView, layout);
     const mayPropose = hasQuorum && (isShardedLayout(layout) || version6MemberIn(all) === undefined);
     const wanted = mayPropose
       ? (this.requested(groupView, layout) ??
@@ -113,7 +113,7 @@ export class ShardLayoutController {
     this.finish('this member is stopping; try again');
   }
 
-  private lastingFacts(groupView: GroupView, layout: Layout): SustainedConditions {
+  private sustainedConditions(groupView: GroupView, layout: Layout): SustainedConditions {
     const draining = drainingShards(groupView, layout);
     const drained = layout.shards.filter((shard, index) => {
       const view = groupView.shards[index];

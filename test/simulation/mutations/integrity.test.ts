@@ -36,11 +36,16 @@ testMutations([
     name: 'a log that has lost synced writes counts as complete',
     apply: () => patch(WatermarkFile, 'findLoss', () => () => null),
     plan: (seed) =>
-      servedScenario(seed, [
-        at(100, 5000, { kind: 'kill', target: 'node-3' }),
-        at(4800, 4000, { kind: 'kill', target: 'node-1' }),
-        at(4800, 200, { kind: 'damage', target: 'node-2', file: 'log', harm: 'emptied' }),
-      ]),
+      // With `always` the journal would restore the writes.
+      servedScenario(
+        seed,
+        [
+          at(100, 5000, { kind: 'kill', target: 'node-3' }),
+          at(4800, 4000, { kind: 'kill', target: 'node-1' }),
+          at(4800, 200, { kind: 'damage', target: 'node-2', file: 'log', harm: 'emptied' }),
+        ],
+        { persistence: 'aof-everysec' },
+      ),
     rules: ['durable-writes'],
   },
 ]);

@@ -46,7 +46,7 @@ testMutations([
   {
     name: 'members with --cluster drop an unlisted shard before its slots have moved',
     apply: () =>
-      patch(ShardLayoutController, 'lastingFacts' as 'reconcile', () => (_, { shards }) => ({
+      patch(ShardLayoutController, 'sustainedConditions' as 'reconcile', () => (_, { shards }) => ({
         drained: shards,
         silent: [],
       })),
@@ -56,6 +56,6 @@ testMutations([
         stepAt(200, { step: 'rebalance' }),
         stepAt(300, { step: 'change-list', removes: { count: 3, from: 'end' }, rollout: 'at once' }),
       ]),
-    rules: ['drained-first'],
+    rules: ['drained-first', 'linearizable'],
   },
 ]);

@@ -37,7 +37,7 @@ testMutations([
         'acknowledge',
         (acknowledge) =>
           function (this: ReplicaSession, offset, diskOffset) {
-            acknowledge.call(this, toOffset(offset >>> 0), diskOffset);
+            acknowledge.call(this, toOffset(offset >>> 0), diskOffset && toOffset(diskOffset >>> 0));
           },
       ),
     plan: startingWith({ firstOffset: 2 ** 32 - 5000 }),
