@@ -102,23 +102,30 @@ test('a link from another site leads to the login and the page, but its forms ar
   await page.getByText('Cross-site requests are refused.').waitFor();
 });
 
-test('an open page needs a new login when its password is retired', async () => {
-  needs('chromium');
-  const directory = mkdtempSync(join(tmpdir(), 'vedette-dashboard-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  const file = join(directory, 'password');
-  writeFileSync(file, 'new\nold\n');
-  const url = await watched(`--http-password-file ${file}`);
-  const page = await newPage();
-  await page.goto(url.replace('//', '//anybody:old@'));
-  await untilHeadline(page, /^Healthy/);
-  await page.getByRole('region', { name: 'Memory' }).waitFor();
+test.each(['events', 'load.json'])(
+  'an open page needs a new login when its password is retired, as %s shows first',
+  async (first) => {
+    needs('chromium');
+    const directory = mkdtempSync(join(tmpdir(), 'vedette-dashboard-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const file = join(directory, 'password');
+    writeFileSync(file, 'new\nold\n');
+    const url = await watched(`--http-password-file ${file}`);
+    const page = await newPage();
+    await page.goto(url.replace('//', '//anybody:old@'));
+    await untilHeadline(page, /^Healthy/);
+    await page.getByRole('region', { name: 'Memory' }).waitFor();
 
-  writeFileSync(file, 'new\n');
-  await untilHeadline(page, /^Login required/);
-  expect(await page.title()).toBe('Log in · Vedette');
-  expect(await page.locator('main').count()).toBe(0);
-  await page.setExtraHTTPHeaders({ authorization: `Basic ${btoa('anybody:new')}` });
-  await page.getByRole('button', { name: 'Log in' }).click();
-  await untilHeadline(page, /^Healthy/);
-});
+    // A route that never answers holds the other request back.
+    const other = first === 'events' ? '**/load.json' : '**/events';
+    await page.route(other, () => undefined);
+    writeFileSync(file, 'new\n');
+    await untilHeadline(page, /^Login required/);
+    expect(await page.title()).toBe('Log in · Vedette');
+    expect(await page.locator('main').count()).toBe(0);
+    await page.unroute(other);
+    await page.setExtraHTTPHeaders({ authorization: `Basic ${btoa('anybody:new')}` });
+    await page.getByRole('button', { name: 'Log in' }).click();
+    await untilHeadline(page, /^Healthy/);
+  },
+);

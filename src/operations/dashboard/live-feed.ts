@@ -5,7 +5,7 @@
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/dashboard-messages.js';
-import { request } from './requests.js';
+import { isLoginRefused, request } from './requests.js';
 
 export interface FeedListener {
   status(status: Status): void;
@@ -40,7 +40,7 @@ export class LiveFeed {
     for (;;) {
       const outcome = await this.connect().catch(() => 'The connection to vedette has failed.');
       this.isStreaming = false;
-      if (outcome === null) break;
+      if (isLoginRefused()) break;
       if (!this.attempt.signal.aborted) this.listener.stale(outcome);
       this.attempt.abort();
       await new Promise((resolve) => window.setTimeout(resolve, RETRY_DELAY_MS));
@@ -49,14 +49,13 @@ export class LiveFeed {
     this.listener.loginRefused();
   }
 
-  /** Resolves to the reason why the stream has ended, or to null if the login is refused. */
-  private async connect(): Promise<string | null> {
+  /** Resolves to the reason why the stream has ended. */
+  private async connect(): Promise<string> {
     const attempt = (this.attempt = new AbortController());
     const timer = window.setTimeout(() => attempt.abort(), MAX_CONNECTING_MS);
     const response = await request('events', { signal: attempt.signal }).finally(() =>
       window.clearTimeout(timer),
     );
-    if (response.status === 401) return null;
     if (!response.ok || response.body === null)
       return `The request for updates gets the HTTP status ${response.status}.`;
     this.isStreaming = true;

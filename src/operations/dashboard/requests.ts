@@ -1,7 +1,20 @@
 /** The dashboard's requests to the process that has served it. */
 
-export function request(path: string, options?: Pick<RequestInit, 'method' | 'signal'>): Promise<Response> {
+/** The first refusal ends all requests. The browser forgets a refused password, so the next one would wait in its password dialog. */
+const login = new AbortController();
+
+export function isLoginRefused(): boolean {
+  return login.signal.aborted;
+}
+
+export async function request(
+  path: string,
+  options?: Pick<RequestInit, 'method' | 'signal'>,
+): Promise<Response> {
   // A relative URL would inherit the login of a bookmark such as `http://user:password@host/`, which `fetch` refuses.
   const url = Object.assign(new URL(path, location.href), { username: '', password: '' });
-  return fetch(url, { ...options, headers: { 'x-requested-with': 'fetch' } });
+  const signal = options?.signal ? AbortSignal.any([options.signal, login.signal]) : login.signal;
+  const response = await fetch(url, { ...options, signal, headers: { 'x-requested-with': 'fetch' } });
+  if (response.status === 401) login.abort(new Error('The password is no longer accepted.'));
+  return response;
 }
