@@ -47,7 +47,7 @@ testMutations([
         'tick',
         (original) =>
           function (this: ReplicaConfigQuery, isInformed) {
-            Object.assign(this, { take: () => undefined });
+            Object.assign(this, { onChanges: () => undefined });
             original.call(this, isInformed);
           },
       ),
