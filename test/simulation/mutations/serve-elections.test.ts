@@ -84,7 +84,8 @@ testMutations([
             return !this.isFailing;
           },
       ),
-    plan: withProcedure('failover during a reboot'),
+    // A server that syncs each write needs no such claim.
+    plan: withProcedure('failover during a reboot', { persistence: 'aof-everysec' }),
     rules: ['majority-serves'],
   },
   {
@@ -156,7 +157,8 @@ testMutationsWith<ServedPlan>(
     {
       name: 'the master of a shard stays although its disk cannot save a vote',
       apply: () => patchGetter(DurableGroup, 'isFsyncOverdue', () => false),
-      plan: withProcedure('failover beside a hung voter', { shape: 'cluster' }),
+      // With `always` the hung disk would already cause a failover at the first write.
+      plan: withProcedure('failover beside a hung voter', { shape: 'cluster', persistence: 'aof-everysec' }),
       rules: ['majority-serves'],
     },
   ],
