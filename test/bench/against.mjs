@@ -2,7 +2,7 @@
  * Compares the CPU time of a few real loads with that of another commit, and names the regressions. It exits with 1 after one.
  * docs/internals/benchmarks.md describes the method. It needs Linux, git, and npm's registry.
  *
- *   npm run bench:against -- [COMMIT] [--loads bullmq,publish] [--rounds 6] [--max-rounds 24] [--slowdown PERCENT]
+ *   npm run bench:against -- [COMMIT] [--loads bullmq,publish] [--rounds 6] [--max-rounds 24] [--appendfsync POLICY] [--slowdown PERCENT]
  *
  * | `get-set`, `group-get-set` | one client sends single GETs and SETs, to a server or through the proxy of three members |
  * | `pipelines`                | 50 clients send eleven commands at a time, on all types                                  |
@@ -11,6 +11,7 @@
  * | `bullmq`                   | jobs are added, taken and completed, 16 at a time                                        |
  * | `group-writes`             | 50 clients send SETs through that proxy                                                  |
  *
+ * `--appendfsync` gives both groups the same guarantee, for builds whose defaults differ.
  * `--slowdown` tests the comparison itself: the checkout does that much extra work, which is not counted as work.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -27,21 +28,36 @@ async function readArguments() {
   const names = LOADS.map(({ name }) => name);
   let options;
   try {
-    options = readOptions({ loads: names, rounds: LEAST_ROUNDS, 'max-rounds': 24, slowdown: 0 });
+    options = readOptions({
+      loads: names,
+      rounds: LEAST_ROUNDS,
+      'max-rounds': 24,
+      appendfsync: '',
+      slowdown: 0,
+    });
   } catch (cause) {
     throw new UsageError(cause.message, { cause });
   }
-  const { loads, rounds, 'max-rounds': maxRounds, slowdown, positionals } = options;
+  const { loads, rounds, 'max-rounds': maxRounds, appendfsync, slowdown, positionals } = options;
   const unknown = loads.find((name) => !names.includes(name));
   if (unknown !== undefined)
     throw new UsageError(`There is no load "${unknown}". The loads are ${names.join(', ')}.`);
   if (![rounds, maxRounds].every((count) => Number.isInteger(count) && count > 0))
     throw new UsageError('--rounds and --max-rounds need positive integers.');
+  if (!['', 'always', 'everysec', 'no'].includes(appendfsync))
+    throw new UsageError('--appendfsync needs always, everysec or no.');
   if (!(slowdown >= 0)) throw new UsageError('--slowdown needs a percentage.');
   if (positionals.length > 1) throw new UsageError('Name one commit. It is compared with the checkout.');
   if (process.platform !== 'linux') throw new UsageError('This needs Linux, whose /proc has the CPU times.');
   const commit = await findCommit(positionals[0]);
-  return { commit, rounds, maxRounds, slowdown, loads: LOADS.filter(({ name }) => loads.includes(name)) };
+  return {
+    commit,
+    rounds,
+    maxRounds,
+    appendfsync,
+    slowdown,
+    loads: LOADS.filter(({ name }) => loads.includes(name)),
+  };
 }
 
 /** All temporary folders lie in this one. It is removed at the exit, after the processes that still use it have been killed. */
@@ -97,10 +113,11 @@ function report(commit, results) {
 }
 
 async function main() {
-  const { commit, rounds, maxRounds, slowdown, loads } = await readArguments();
+  const { commit, rounds, maxRounds, appendfsync, slowdown, loads } = await readArguments();
   const folder = makeFolder();
   console.log(`Building ${commit} and the checkout`);
   const builds = await Promise.all([buildCommit(commit, join(folder, 'commit')), buildCheckout()]);
+  for (const build of builds) build.appendfsync = appendfsync;
   builds[1].workFactor = 1 + slowdown / 100;
   const results = await measure(builds, loads, rounds, maxRounds);
   const verdicts = report(commit, results);

@@ -12,6 +12,13 @@ const DOWN_AFTER_MS = 30_000;
 export class MeasuredGroup extends MeasuredServer {
   #ports = new ReservedPorts(platform);
   #members = null;
+  #appendfsync;
+
+  /** @param appendfsync empty for the build's default */
+  constructor(program, appendfsync = '') {
+    super(program);
+    this.#appendfsync = appendfsync;
+  }
 
   async start() {
     this.port = await this.#ports.reserveRange(1, 20_000, [1000, 2000, 3000]);
@@ -20,6 +27,8 @@ export class MeasuredGroup extends MeasuredServer {
     for (const number of THREE) this.#members.start(number, THREE, '--down-after', String(DOWN_AFTER_MS));
     await this.#members.untilReady(...THREE);
     this.administrator = await this.connect();
+    if (this.#appendfsync !== '')
+      await this.administrator.call('CONFIG', 'SET', 'appendfsync', this.#appendfsync);
   }
 
   get host() {

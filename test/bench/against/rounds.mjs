@@ -60,7 +60,7 @@ function withTargets(at, builds, use) {
       build,
       target:
         at === 'group'
-          ? new MeasuredGroup(join(build.bin, 'vedette'))
+          ? new MeasuredGroup(join(build.bin, 'vedette'), build.appendfsync)
           : new MeasuredServer(join(build.bin, 'vedette-server'), 'plain'),
     }));
     try {
