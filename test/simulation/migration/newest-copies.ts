@@ -6,6 +6,8 @@ import type { Deployments, SideName } from './deployments.js';
 import { Violation } from './invariants.js';
 
 const NAMES_LOSS = /lose (what|the writes that) only it has/;
+/** What a fault writes into the closed target. */
+export const CORRUPT_VALUE = 'corrupt';
 
 export class NewestCopies {
   private readonly values = new Map<string, string>();
@@ -18,6 +20,7 @@ export class NewestCopies {
 
   check(): void {
     const { deployments } = this;
+    this.forgetCorruptedKeys();
     const held = deployments.valuesAt([...deployments.running('source'), ...deployments.running('target')]);
     for (const [key, value] of this.values)
       if (held.get(key)?.includes(value) !== true)
@@ -42,6 +45,16 @@ export class NewestCopies {
     for (const [key, value] of this.values)
       if (!former.has(key) || held.get(key)?.some((each) => each !== value) !== false)
         this.values.delete(key);
+  }
+
+  /**
+   * Once a cutover without a verification has opened the target, a corrupted value is the current one. No step can tell it from a client's
+   * write, so a rollback rightly copies it to the source.
+   */
+  private forgetCorruptedKeys(): void {
+    const { deployments } = this;
+    for (const [key, value] of deployments.dataAt(deployments.writable('target')))
+      if (value === CORRUPT_VALUE) this.values.delete(key);
   }
 
   private keepThoseOf(...sides: readonly SideName[]): void {

@@ -11,7 +11,7 @@ import { updateCommand } from '../../../src/instance/migration/migration-record.
 import { PORT } from '../../support/cluster-world.js';
 import { Deployments, LAYOUTS, type Layout, type SideName } from './deployments.js';
 import { Invariants, missing, Violation, type Rule } from './invariants.js';
-import { NewestCopies } from './newest-copies.js';
+import { CORRUPT_VALUE, NewestCopies } from './newest-copies.js';
 import { Operator, type Flags, type RunningStep } from './operator.js';
 
 const ACTIONS = 14;
@@ -156,7 +156,9 @@ class RandomMigration {
     const running = this.operator.start(step, flags, () => {
       const isUndisturbed = faultCount === this.faultCount;
       const target = deployments.dataAt(deployments.masters('target'));
-      if ((step === 'verify' || step === 'copy') && isUndisturbed) checkVerification();
+      // Only the run that commits a cutover reports a pause. A repetition verifies nothing.
+      const isVerifiedCutover = flags.verify === true && running.output.includes('They paused for');
+      if ((step === 'verify' || step === 'copy' || isVerifiedCutover) && isUndisturbed) checkVerification();
       if (step === 'copy' && isUndisturbed) this.secure(owed);
       if (step === 'cutover') invariants.expectKeys('the opened target lacks', invariants.owed, target);
       if (step === 'cutover') this.returned = [];
@@ -423,7 +425,7 @@ class RandomMigration {
   private corruptKey(): void {
     const key = `{${this.pick(TAGS)}}0`;
     const owner = this.deployments.ownerOf('target', key);
-    const batch = encodeCommands([['SET', key, 'corrupt', 'XX']]).latin1Slice();
+    const batch = encodeCommands([['SET', key, CORRUPT_VALUE, 'XX']]).latin1Slice();
     this.operator.note(`the target's ${key} is corrupted`);
     this.faultCount++;
     if (owner !== undefined)
@@ -450,7 +452,10 @@ class RandomMigration {
         deployments.world.call(name, 'CLUSTER', 'SETSLOT', keySlot(tag), 'STABLE');
   }
 
-  /** Returns whether the keys have moved. A fence prevents that. */
+  /**
+   * Returns whether the keys have moved. A fence prevents that. After an abandoned move a client may have written a moved key again,
+   * so the owner's value replaces the other one, as with `--cluster-replace`.
+   */
   private moveKeys({ tag, from, to }: { tag: string; from: string; to: string }, share: number): boolean {
     const { world } = this.deployments;
     world.call(to, 'CLUSTER', 'SETSLOT', keySlot(tag), 'IMPORTING', world.id(from));
@@ -459,7 +464,7 @@ class RandomMigration {
     const moved = keys.slice(0, Math.ceil(keys.length * share));
     return (
       moved.length === 0 ||
-      world.call(from, 'MIGRATE', world.address(to), PORT, '', 0, 1000, 'KEYS', ...moved) === 'OK'
+      world.call(from, 'MIGRATE', world.address(to), PORT, '', 0, 1000, 'REPLACE', 'KEYS', ...moved) === 'OK'
     );
   }
 
