@@ -55,13 +55,13 @@ export function createSentinel({ server, lines, annotations }: CreateSentinelOpt
     ...sentinel.historyStore.takeLines(),
     ...unverifiedPeerLines(sentinel.masters.values()),
   ];
-  config.addRewriteSource(() => [
-    ...passwordFiles.rewritten(
-      configurationLines(sentinel.describe(), sentinel.formerMasters),
-      sentinel.formerMasters,
-    ),
-    { option: ANNOTATION, lines: annotationLines().map((text) => ({ text, force: true })) },
-  ]);
+  config.addRewriteSource(() => {
+    const current = sentinel.describe();
+    return [
+      ...passwordFiles.rewritten(configurationLines(current, sentinel.formerMasters), current.masters),
+      { option: ANNOTATION, lines: annotationLines().map((text) => ({ text, force: true })) },
+    ];
+  });
   server.commands.register(sentinelCommands(sentinel));
   server.info.add(INFO_ORDER.sentinel, sentinelInfoSection(sentinel));
   server.shutdown.addParticipant({

@@ -10,6 +10,7 @@ import type { OptionLines } from '../../base/config/rewriter.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { bytesFromText, textFromBytes, toLowerAscii } from '../../base/resp/ascii.js';
+import type { MasterConfiguration } from './configuration.js';
 
 /** The number of arguments in each kind of line, the directive included. The last one is the path. */
 const ARG_COUNTS: ReadonlyMap<string, number> = new Map([
@@ -18,6 +19,11 @@ const ARG_COUNTS: ReadonlyMap<string, number> = new Map([
   ['auth-pass-file', 4],
 ]);
 
+interface MasterFile {
+  readonly line: ConfigLine;
+  readonly password: string;
+}
+
 export class PasswordFiles {
   /** The `sentinel` lines, with the passwords in place of their files. */
   readonly lines: readonly ConfigLine[];
@@ -25,6 +31,8 @@ export class PasswordFiles {
   readonly requirepass: string | null = null;
   /** The options whose values are not saved, such as `sentinel auth-pass mymaster`. */
   private readonly unsaved = new Set<string>();
+  /** The `auth-pass-file` line of each master, by its name. */
+  private readonly masterFiles = new Map<string, MasterFile>();
 
   /** @throws ConfigFileError */
   constructor(lines: readonly ConfigLine[], disk: Pick<Disk, 'readFileSync'>, log: Pick<Logger, 'warning'>) {
@@ -38,6 +46,7 @@ export class PasswordFiles {
         this.requirepass = password;
       } else {
         this.unsaved.add(option.join(' '));
+        if (option[1] === 'auth-pass') this.masterFiles.set(option[2], { line, password });
         // An error shows the text of its line, which still has the path.
         resolved.push({ ...line, args: [...option, password] });
       }
@@ -45,15 +54,23 @@ export class PasswordFiles {
     this.lines = [...lines.filter((line) => !namesFile(line)), ...resolved];
   }
 
-  /** Removes these passwords from the lines of a rewrite, and the files of masters that are no longer monitored. */
-  rewritten(options: OptionLines[], formerMasters: Iterable<string>): OptionLines[] {
-    const removed = [...formerMasters].map((name) => ({
-      option: `sentinel auth-pass-file ${name}`,
-      lines: [],
-    }));
+  /** Puts the lines of the files in place of these passwords, in the lines of a rewrite. */
+  rewritten(options: OptionLines[], masters: readonly MasterConfiguration[]): OptionLines[] {
+    const fileOptions: OptionLines[] = [];
+    for (const [name, { line, password }] of this.masterFiles) {
+      const option = `sentinel auth-pass ${name}`;
+      const master = masters.find((each) => each.name === name);
+      // A removed master's name may return for other servers, so the file applies again only once a command has set its password.
+      if (master === undefined) this.unsaved.delete(option);
+      else if (master.settings.authPass === password) this.unsaved.add(option);
+      fileOptions.push({
+        option: `sentinel auth-pass-file ${name}`,
+        lines: this.unsaved.has(option) ? [{ text: line.text, force: line.includedFrom === null }] : [],
+      });
+    }
     return [
       ...options.map((each) => (this.unsaved.has(each.option) ? { option: each.option, lines: [] } : each)),
-      ...removed,
+      ...fileOptions,
     ];
   }
 }

@@ -58,6 +58,26 @@ test('a removed master takes its line with it, and no command names a file', () 
 });
 
 test.each([
+  ['server-word', ['sentinel auth-pass-file mymaster /servers']],
+  ['other-word', ['sentinel auth-pass mymaster other-word']],
+  ['', []],
+])('a master that is monitored again with the password "%s" saves the lines %j', (password, lines) => {
+  const world = started();
+  const address = world.virtualWorld.host('a').address;
+  expect(send(world, 'SENTINEL', 'REMOVE', 'mymaster')).toBe('OK');
+  expect(send(world, 'SENTINEL', 'MONITOR', 'mymaster', address, '6379', '2')).toBe('OK');
+  expect(send(world, 'SENTINEL', 'SET', 'mymaster', 'auth-pass', password)).toBe('OK');
+  expect(world.file(SENTINELS[0]).match(/^sentinel auth-pass.*/gm) ?? []).toEqual(lines);
+});
+
+test('a password that a command rotates is not saved', () => {
+  const world = started();
+  expect(send(world, 'SENTINEL', 'SET', 'mymaster', 'auth-pass', 'next-word')).toBe('OK');
+  expect(world.file(SENTINELS[0])).toContain('auth-pass-file mymaster /servers');
+  expect(world.file(SENTINELS[0])).not.toContain('-word');
+});
+
+test.each([
   ['has no password', () => Buffer.from('\n')],
   [
     'No such file',
