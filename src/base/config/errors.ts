@@ -2,7 +2,7 @@
 
 import { textFromBytes } from '../resp/ascii.js';
 import { isUtf8 } from './config-file-decoding.js';
-import { withoutPasswords } from './password-redaction.js';
+import { lineWithoutPasswords, withoutPasswords } from './password-redaction.js';
 import { REDIS_VERSION } from './version.js';
 
 export interface ConfigLine {
@@ -35,7 +35,7 @@ export class ConfigFileError extends Error {
       const { includedFrom, lineNumber, text } = this.line;
       const location = includedFrom === null ? '' : ` of '${includedFrom}'`;
       report += `Reading the configuration file, at line ${lineNumber}${location}\n`;
-      report += `>>> '${withoutPasswords(decodeForDisplay(text))}'\n`;
+      report += `>>> '${lineWithoutPasswords(decodeForDisplay(text))}'\n`;
     }
     return `${report}${decodeForDisplay(this.reason)}\n`;
   }

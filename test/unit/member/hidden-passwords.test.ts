@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { ServedWorld, DIRECTORY } from '../../simulator/serve/served-world.js';
-import { ComponentLogFilter } from '../../../src/apps/vedette/serve/component-log-filter.js';
 import { MemoryBackupLocation } from '../../support/memory-backup-location.js';
 import { connect, THREE, untilReady } from '../../support/served-calls.js';
 import { SimulatedBackups } from '../../support/simulated-backups.js';
@@ -93,11 +92,3 @@ test('backups, the log and the stream to a replica have the data, and no passwor
 function hashOf(password: string): string {
   return createHash('sha256').update(password).digest('hex');
 }
-
-test.each([">>> 'user app on >hidden +nonsense'", "Error in user declaration '<hidden': no such password"])(
-  'the log has no password of the line %s',
-  (line) => {
-    const lines = new ComponentLogFilter({ level: 'verbose', format: 'redis', hasMember: true });
-    expect(lines.filter('server', line, 0)).toMatch(/^(?!.*hidden).*user/);
-  },
-);

@@ -9,7 +9,6 @@ import type { MemberSettings } from '../../../member/model/settings.js';
 import type { LocalMachine } from './local-machine.js';
 
 const INVALID_USER = /^(\S.*?):(\d+): Error in user declaration '(.*)': (.*)$/;
-const PASSWORD_RULE = /((?:^|[\s(])[<>#!]).*/;
 
 /** @throws ServeError */
 export async function checkUserLines(
@@ -26,9 +25,7 @@ export async function checkUserLines(
     const [, file, lineNumber, rule, reason] = match;
     // Only the server of a member has this command.
     if (new RegExp(`^[+-]${MEMBER_COMMAND}$`, 'i').test(rule)) return;
-    problems.push(
-      `${file}, line ${lineNumber}: Error in user declaration '${rule.replace(PASSWORD_RULE, '$1***')}': ${reason}`,
-    );
+    problems.push(`${file}, line ${lineNumber}: Error in user declaration '${rule}': ${reason}`);
   };
   await new Promise((resolve) =>
     machine.startProgram('vedette-server', [path, '--port', '0', '--test-config'], {}, onLine, resolve),

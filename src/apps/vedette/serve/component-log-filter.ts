@@ -42,10 +42,6 @@ const TRANSIENT = new RegExp(
   ].join('|')})`,
 );
 
-/** A server quotes an invalid `user` line and the invalid rule, with their passwords or hashes. */
-const QUOTED_USER = /(>>> 'user\s+\S+)\s.*'/i;
-const QUOTED_PASSWORD = /(Error in user declaration '[<>#!]).*':/;
-
 const SHAPES = {
   redis: { line: /^\d+:[A-Z] [^*#]* ([*#]) (.*)/s, warning: ' # ', notice: ' * ' },
   json: {
@@ -75,8 +71,7 @@ export class ComponentLogFilter {
   constructor(private readonly rules: LineRules) {}
 
   /** Returns the line as it appears in the member's log; null if it is dropped. */
-  filter(component: PartName, written: string, nowMs: number, shard = ''): string | null {
-    const line = written.replace(QUOTED_USER, "$1 ...'").replace(QUOTED_PASSWORD, "$1...':");
+  filter(component: PartName, line: string, nowMs: number, shard = ''): string | null {
     const { level, format, hasMember } = this.rules;
     if (level === 'verbose' || component === 'member' || component === 'backup') return line;
     const shape = SHAPES[format === 'json' ? 'json' : 'redis'];

@@ -7,6 +7,7 @@
  */
 import { modeForReplacing } from '../../../base/platform/file-modes.js';
 import { ConfigFileError, type ConfigLine } from '../../../base/config/errors.js';
+import { rulesWithoutPasswords } from '../../../base/config/password-redaction.js';
 import { textOfFile } from '../../../base/config/config-file-decoding.js';
 import { textOfReplacedFile } from '../../../base/platform/in-place-file-replacement.js';
 import { BytesMap, BytesSet } from '../../../base/resp/bytes-map.js';
@@ -305,7 +306,10 @@ export class Acl {
     for (const line of lines) {
       const [, name = '', ...args] = line.args;
       const refuse = (offender: string, text: string): never => {
-        throw new ConfigFileError(`Error in user declaration '${offender}': ${text}`, line);
+        throw new ConfigFileError(
+          `Error in user declaration '${rulesWithoutPasswords(offender)}': ${text}`,
+          line,
+        );
       };
       if (hasBlanks(name)) {
         refuse(name, `${ruleProblemText('blank-in-name')}; every rule is a word of its own`);
