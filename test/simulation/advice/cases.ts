@@ -11,6 +11,9 @@ import { drawGroupCase, groupSite } from './group-site.js';
 import { instanceSite } from './instance-site.js';
 import { followAdvice, type Site } from './operator.js';
 
+/** A case takes seconds of CPU time. The long limit only protects against a busy machine. */
+const CASE_LIMIT_MS = 60_000;
+
 function testSites<Case>(
   kind: string,
   first: number,
@@ -20,7 +23,7 @@ function testSites<Case>(
 ): void {
   test(
     `the advice loses no key silently and improves the verdict of ${kind}`,
-    { timeout: 900_000 },
+    { timeout: count * CASE_LIMIT_MS },
     async () => {
       let actionCount = 0;
       for (let number = first; number < first + count; number++) {

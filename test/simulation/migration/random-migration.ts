@@ -28,8 +28,13 @@ export interface Outcome {
   readonly log: string;
 }
 
-export async function runMigration(seed: number, layouts: readonly Layout[] = LAYOUTS): Promise<Outcome> {
-  const run = new RandomMigration(seed, layouts[seed % layouts.length]);
+/** @param stoppedWritersShare the share of the runs that stop the writers instead of fencing the source */
+export async function runMigration(
+  seed: number,
+  layouts: readonly Layout[] = LAYOUTS,
+  stoppedWritersShare = 0.2,
+): Promise<Outcome> {
+  const run = new RandomMigration(seed, layouts[seed % layouts.length], stoppedWritersShare);
   const { operator } = run;
   try {
     await run.run();
@@ -62,10 +67,10 @@ class RandomMigration {
   private isProtected = false;
   private readonly secureWhenFollowing = new Map<RunningStep, () => void>();
 
-  constructor(seed: number, layout: Layout) {
+  constructor(seed: number, layout: Layout, stoppedWritersShare: number) {
     this.random = new SeededRandom(`migration ${seed}`);
     const deployments = (this.deployments = new Deployments(layout, String(seed)));
-    this.areWritersStopped = layout !== 'nat' && this.random.chance(0.2);
+    this.areWritersStopped = layout !== 'nat' && this.random.chance(stoppedWritersShare);
     deployments.world.call('other', 'MSET', 'unrelated', 1, '{a}0', 2);
     this.invariants = new Invariants(deployments, this.areWritersStopped);
     this.newest = new NewestCopies(deployments);

@@ -53,6 +53,7 @@ test.each(Object.entries(MUTATIONS))('the checker finds a violation if %s', asyn
 interface RandomMutation {
   readonly apply: () => Patch[];
   readonly layouts: readonly Layout[];
+  readonly stoppedWritersShare?: number;
   readonly rule: Rule;
 }
 
@@ -117,6 +118,7 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
   'a rollback ignores the writes of a source without a fence': {
     apply: () => patch(DataLossChecks, 'ofSource', () => () => Promise.resolve(null)),
     layouts: ['servers'],
+    stoppedWritersShare: 1,
     rule: 'newest-copy',
   },
   'a refusal does not name the loss': {
@@ -225,17 +227,18 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
 test.each(Object.entries(RANDOM_MUTATIONS))(
   'a random migration breaks a rule if %s',
   { timeout: 600_000 },
-  async (_, { apply, layouts, rule }) => {
+  async (_, { apply, layouts, stoppedWritersShare, rule }) => {
+    const run = (seed: number) => runMigration(seed, layouts, stoppedWritersShare);
     const patches = apply();
     let seed = 1;
     try {
-      while (seed <= MAX_SEEDS && (await runMigration(seed, layouts)).violation !== rule) seed++;
+      while (seed <= MAX_SEEDS && (await run(seed)).violation !== rule) seed++;
     } finally {
       for (const each of patches.toReversed()) each.remove();
     }
     if (process.env.VEDETTE_TRACE === '1') console.log(`found by seed ${seed}`);
     expect(seed, 'the first seed that breaks the rule').toBeLessThanOrEqual(MAX_SEEDS);
-    const control = await runMigration(seed, layouts);
+    const control = await run(seed);
     expect(control.violation, control.log).toBeNull();
   },
 );
