@@ -129,6 +129,7 @@ export class Replication {
       isDurable: () => this.group.isEnabled,
       unloadedPosition: () => this.rewind.unloadedPosition,
       onIdle: () => this.role?.link.retryNow(),
+      reconnect: () => this.role?.link.reconnect(),
     });
     this.reports = new DatasetReportService(server, persistence, this.history, this.replicas, this.guard);
     this.serverRole = new ServerRole({

@@ -47,6 +47,8 @@ export interface DataLossGuardContext {
   readonly unloadedPosition: () => DatasetPosition | null;
   /** The link to the master may connect again. */
   readonly onIdle: () => void;
+  /** Abandons the handshake or transfer that runs. */
+  readonly reconnect: () => void;
 }
 
 /** Why this replica does not synchronize. The reason ends with the command that overrides the guard. */
@@ -66,6 +68,8 @@ export class DataLossGuard {
   private isSaving = false;
   /** This server was promoted during the save, so the file may lack writes. */
   private isSaveOutdated = false;
+  /** The synchronization that runs discards writes without a file, because the server kept nothing on disk at its beginning. */
+  private hasSkippedSave = false;
   private retryTimer: Timer | null = null;
   private saveError: string | null = null;
   /** The change counter at which a member's dataset was saved, or was known to be on a live master. */
@@ -96,6 +100,10 @@ export class DataLossGuard {
     server.closeListeners.push(() => this.retryTimer?.cancel());
     server.config.follow(['data-loss-guards', 'min-replicas-to-acknowledge'], () => {
       if (!this.isOn) this.endRefusal();
+    });
+    server.config.follow(['appendonly', 'save'], () => {
+      if (this.hasSkippedSave && this.keepsFiles && !server.persistenceStatus.isDatasetLost)
+        context.reconnect();
     });
   }
 
@@ -139,6 +147,7 @@ export class DataLossGuard {
   beginCheck(isSwitchingOver: boolean): MasterCheck | null {
     const { server, history } = this.context;
     this.report = undefined;
+    this.hasSkippedSave = false;
     if (!this.isOn || isSwitchingOver) return null;
     const { isRefusing } = this;
     return {
@@ -234,7 +243,7 @@ export class DataLossGuard {
   onDatasetAccepted(): void {
     this.securedAtChange = this.saveError = null;
     this.securedAfterOffset = Infinity;
-    this.hasRefused = this.isForeign = this.isLeftover = false;
+    this.hasRefused = this.isForeign = this.isLeftover = this.hasSkippedSave = false;
     this.endRefusal();
   }
 
@@ -340,8 +349,9 @@ export class DataLossGuard {
   }
 
   private secure(saveReason: SaveReason, shared: SharedPoint | null): boolean {
-    if (!this.isUnmanaged || !this.keepsFiles || this.securedAfterOffset <= (shared?.offset ?? ALL_DATA))
-      return true;
+    if (!this.isUnmanaged || this.securedAfterOffset <= (shared?.offset ?? ALL_DATA)) return true;
+    this.hasSkippedSave = !this.keepsFiles;
+    if (this.hasSkippedSave) return true;
     if (this.holdsLink) return false;
     this.isSaving = true;
     this.isSaveOutdated = false;

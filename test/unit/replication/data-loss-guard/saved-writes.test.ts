@@ -38,6 +38,10 @@ function filesAfterDemotion(group: SentinelWorld): [name: string, text: string |
   demote(group);
   untilLinked(group);
   expect(group.call('server-2', 'INFO', 'stats')).toContain('sync_full:1\r');
+  return savedFiles(group);
+}
+
+function savedFiles(group: SentinelWorld): [name: string, text: string | null][] {
   const { disk } = group.virtualWorld.host('server-1');
   return disk
     .list('/server-1')
@@ -84,6 +88,21 @@ test.each([
   ['a server without the guards', [...SNAPSHOTS, 'data-loss-guards no'], ['INCR a']],
 ])('there is no file for %s', (_, directives, commands) => {
   expect(filesAfterDemotion(failedOver(directives, commands))).toEqual([]);
+});
+
+test.each([
+  ['appendonly', 'yes', 'disabled'],
+  ['save', '3600 1', 'swapdb'],
+])('the tail is saved if %s becomes %s during the transfer', (directive, value, load) => {
+  const group = failedOver(
+    ['save ""', 'rdb-key-save-delay 500000', `repl-diskless-load ${load}`],
+    ['INCR a'],
+  );
+  demote(group);
+  group.until(() => group.service('server-1').replication.role?.link.stateName === 'sync', 20_000);
+  expect(group.call('server-1', 'CONFIG', 'SET', directive, value)).toBe('OK');
+  untilLinked(group);
+  expect(savedFiles(group)).toEqual([['rewound-writes-1', encoded('SELECT 0', 'INCR a')]]);
 });
 
 test('new tails displace old ones, and no file of an incident', () => {
