@@ -9,7 +9,7 @@ import type { Logger } from '../../base/log/logger.js';
 import { CRON_MS } from './cron-timer.js';
 
 /** Longer than the period of a sentinel's PING, so that one PING gets its reply during each of many slow fsyncs. */
-const STALL_MS = 2000;
+export const STALL_MS = 2000;
 /** After the process was frozen, the completion of the fsync may be waiting to be read, so a long gap counts only in part. */
 const MAX_GAP_MS = STALL_MS / 2;
 /** No working disk needs this long for an fsync. */

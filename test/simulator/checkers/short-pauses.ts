@@ -4,8 +4,10 @@
  * possible master is excused. With `--shards` the clients use one slot, and are excused while it moves.
  *
  * Members that monitor machines have a shorter limit while the only fault so far is that the master's machine is unresponsive.
+ * A hanging disk counts from the time at which a server may stop taking it for a slow one.
  */
 import type { Duration } from '../../../src/base/platform/virtual/index.js';
+import { STALL_MS } from '../../../src/engine/server/fsync-stall.js';
 import { MIN_SILENCE_MS } from '../../../src/member/timeouts.js';
 import { MASTER, type Fault } from '../faults/fault.js';
 import { isSharded } from '../plan/plan.js';
@@ -28,7 +30,9 @@ export function checkShortPauses(scene: Scene): void {
   const timeoutMs = Math.max(downAfterMs, shape === 'cluster' || isSharded(plan) ? RESTARTED_MASTER_MS : 0);
   let faultCount = 0;
   let silencedMs = -Infinity;
+  let stalledMs = 0;
   scene.on('fault', (fault) => {
+    if (fault.kind === 'disk-hang') stalledMs = scene.nowMs + STALL_MS;
     const isOfMaster = [MASTER, served.machines[0].name].some((name) => name === silencedBy(fault));
     silencedMs = ++faultCount === 1 && watchesMachines === true && isOfMaster ? scene.nowMs : -Infinity;
   });
@@ -46,7 +50,7 @@ export function checkShortPauses(scene: Scene): void {
       served.changedMs <= silencedMs ? MIN_SILENCE_MS + SILENCE_MARGIN_MS : timeoutMs + MARGIN_MS;
     const limitMs = Math.round(waitMs + workMs);
     const late = served.localClients.filter(
-      ({ servedMs }) => scene.nowMs - Math.max(served.changedMs, loadedMs, servedMs) > limitMs,
+      ({ servedMs }) => scene.nowMs - Math.max(served.changedMs, loadedMs, stalledMs, servedMs) > limitMs,
     );
     const owed = late.length === 0 ? [] : served.findCore();
     const hosts = late.map(({ host }) => host).filter((host) => owed.includes(host));
