@@ -55,6 +55,7 @@ function connect({ topology, proxy, sentinels, masters }, { variant }) {
 class Writers {
   operations = [];
   clientCount = CLIENTS;
+  strandedClients = [];
   holdMs = 30_000;
   hasEnded = false;
   #next = 0;
@@ -90,7 +91,7 @@ class Writers {
   }
 
   chooseShard = () => 0;
-  unanswered = () => [];
+  pendingCommands = () => [];
 
   async finish() {
     this.hasEnded = true;
