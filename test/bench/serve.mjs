@@ -104,6 +104,8 @@ async function trial(members, event) {
   client.disconnect();
   // A machine that is back sooner was suspected in vain, and the group would then wait longer for the next one.
   if (event === 'cut' || event === 'freeze') await sleep(REST_MS);
+  // A member exits after five deaths of its server within a minute, and two members take turns as the master.
+  if (event === 'server') await sleep(REST_MS);
   repair?.();
   await sleep(REST_MS);
   await members.untilReady(...THREE);
