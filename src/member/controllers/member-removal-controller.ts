@@ -1,7 +1,7 @@
 /** Applies decisions/member-removal.ts, and prevents a member that has left the group from starting its components again. */
 import type { Logger } from '../../base/log/logger.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { decideDeparture } from '../decisions/member-removal.js';
+import { decideDeparture, isAwaitedVoter } from '../decisions/member-removal.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberDirectory } from '../directory/member-directory.js';
 import type { MemberName } from '../model/member-list.js';
@@ -43,6 +43,12 @@ export class MemberRemovalController {
    */
   prepareReturn(groupView: GroupView): MemberCondition[] | null {
     const { memberDirectory } = this;
+    if (memberDirectory.state.hasLeft === true && isAwaitedVoter(groupView)) {
+      this.log.notice('The group has no master and still counts the vote of this member, so it returns.');
+      // `wasListed` lets it leave again.
+      memberDirectory.save({ wasListed: true, hasLeft: false }, () => undefined);
+      return [];
+    }
     if (
       memberDirectory.state.hasLeft === true &&
       !groupView.others.some(({ list }) => list.names.includes(groupView.localMember.name))
@@ -70,6 +76,7 @@ export class MemberRemovalController {
 
   /** A member that has left the group must not restart its components. */
   blocksStart(groupView: GroupView): boolean {
+    if (isAwaitedVoter(groupView)) this.successors = [];
     if (this.isUnderWay && this.successors.length > 0)
       this.log.notice(
         'This member has left the group, because the others do not list it. It can be stopped.',

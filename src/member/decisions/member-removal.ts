@@ -44,6 +44,21 @@ export function decideDeparture(groupView: GroupView, successors: readonly Repor
 }
 
 /**
+ * Whether a member that has left is a voter again, in a group that has no master. Its server can win an election before it has stopped, and
+ * the others may then need its vote.
+ */
+export function isAwaitedVoter({ localMember, group, shards }: GroupView): boolean {
+  if (group.layout !== null || shards[0].master !== null) return false;
+  const views = shards[0].servers.flatMap(({ view }) => view ?? []);
+  const newest = views.sort((a, b) => b.term - a.term || b.offset - a.offset).at(0);
+  return (
+    newest !== undefined &&
+    newest.acknowledgements > 0 &&
+    newest.recorded?.includes(localMember.name) === true
+  );
+}
+
+/**
  * False if the master of this list, or of each shard, has committed a membership record without the member. Also false with a single data
  * member, which needs no votes.
  */

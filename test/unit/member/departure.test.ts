@@ -1,7 +1,10 @@
 /** A member that the others do not list any more says that it has left only when they can do without its vote. */
 import { expect, test } from 'vitest';
+import { GroupView } from '../../../src/member/decisions/group-view.js';
+import { isAwaitedVoter } from '../../../src/member/decisions/member-removal.js';
 import { ServedWorld } from '../../simulator/serve/served-world.js';
 import { gracefulStop } from '../../../src/apps/vedette/serve/graceful-stop.js';
+import { reportOf } from '../../support/reports.js';
 import { call, formed, LIMIT_MS, restart, THREE } from '../../support/served-calls.js';
 
 const STAYING = ['a', 'b', 'd'];
@@ -55,4 +58,18 @@ test('--stop-wait keeps a leaving member until the others can do without its vot
   gracefulStop(process, member!, log as never, 3_600_000, () => departingAtStop.push(member!.isDeparting))();
   world.until(() => departingAtStop.length > 0, LIMIT_MS);
   expect(departingAtStop).toEqual([false]);
+});
+
+const withVote = { master: 'c', term: 5, recorded: [...STAYING, 'c'] };
+const withoutVote = { master: 'd', term: 4, recorded: STAYING };
+
+test.each([
+  ['the newest record has its vote', true, withoutVote, withVote],
+  ['only an older record has its vote', false, { ...withoutVote, term: 6 }, withVote],
+  ['no record has its vote', false, withoutVote, withoutVote],
+  ['the group has a master', false, { ...withVote, master: null, isLeading: true, term: 6 }, withVote],
+  ['durable mode is off', false, null, { ...withVote, acknowledgements: 0 }],
+])('if %s, the return of a member that has left is %s', (_, returns, a, b) => {
+  const groupView = GroupView.of([reportOf('c', null), reportOf('a', a), reportOf('b', b)])!;
+  expect(isAwaitedVoter(groupView)).toBe(returns);
 });
