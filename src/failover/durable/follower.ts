@@ -57,7 +57,7 @@ export class Follower {
   }
 
   beginHandshake(facts: ServerFacts): void {
-    this.#introduced = this.#introduction(facts);
+    this.#introduced = this.#introduction(facts, facts.isFsyncOverdue);
     this.#isReconnecting = false;
     this.#successorId = null;
   }
@@ -185,15 +185,17 @@ export class Follower {
   }
 
   #isOutOfDate(facts: ServerFacts): boolean {
-    const [sent, now] = [this.#introduced, this.#introduction(facts)];
+    const sent = this.#introduced;
+    // An overdue fsync is no reason to reconnect, but a master that was told of one must learn that it has ended.
+    const now = this.#introduction(facts, facts.isFsyncOverdue && sent?.cannotSave === true);
     return sent?.id !== now?.id || sent?.cannotSave !== now?.cannotSave || sent?.isHeir !== now?.isHeir;
   }
 
-  #introduction(facts: ServerFacts): Introduction | null {
+  #introduction(facts: ServerFacts, isFsyncOverdue: boolean): Introduction | null {
     const { member } = this;
     return facts.acknowledgements === 0
       ? null
-      : { id: member.id, cannotSave: member.cannotSave(facts), isHeir: member.isHeir };
+      : { id: member.id, cannotSave: member.cannotSave(facts) || isFsyncOverdue, isHeir: member.isHeir };
   }
 
   #reconnect({ actions }: Step): void {

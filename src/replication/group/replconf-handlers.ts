@@ -27,13 +27,15 @@ export function groupIntroduction(
   localHost: string,
   isSwitchingOver: boolean,
 ): GroupIntroduction | null {
+  // Read first, because the step may change the status after it has recorded what the master is told.
+  const { status } = group;
   group.onHandshake();
   if (!group.isEnabled) return null;
   const local = { host: localHost, port: replicationPort(server.config.values) };
   const { replicaof, 'durable-peers': peers, 'durable-witness': witness } = server.config.values;
   const listed = peers.length === 0 ? undefined : listedAddresses({ peers, witness });
   return {
-    text: formatVoterStatus({ ...group.status, local, masterAddress: replicaof ?? undefined, listed }),
+    text: formatVoterStatus({ ...status, local, masterAddress: replicaof ?? undefined, listed }),
     refusal: (reply) => {
       const master = reply === null ? null : parseVoterStatus(reply);
       const unsupported = master && group.oldReleases.check(replicaof, master);

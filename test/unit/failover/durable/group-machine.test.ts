@@ -199,6 +199,21 @@ it.each([
   [true, 1],
   [false, 0],
 ])(
+  'a replica whose overdue fsync ends, and was in its introduction (%s), reconnects %i times',
+  (wasSent, count) => {
+    const replica = startReplica();
+    replica.send({ kind: 'handshake-begun' }, { isFsyncOverdue: wasSent });
+    replica.send({ kind: 'look' }, { isLinkUp: true, isFsyncOverdue: true });
+    expect(replica.actions('reconnect')).toEqual([]);
+    replica.send({ kind: 'look' }, { isLinkUp: true, isFsyncOverdue: false });
+    expect(replica.actions('reconnect')).toHaveLength(count);
+  },
+);
+
+it.each([
+  [true, 1],
+  [false, 0],
+])(
   'a former master that has needed a snapshot (%s) greets its successor %i more times',
   (hasSnapshot, count) => {
     const server = startReplica();
