@@ -36,6 +36,19 @@ const DATA_COMMANDS: readonly Difference[] = [
     theirs: /^(0|-1)$|WRONGTYPE/,
   },
   {
+    oracles: ALL_CURRENT_ORACLES,
+    reason: 'Their SORT refuses an empty string as a number. Redis 7.0 reads it as 0.',
+    subjects: [/^sort(_ro)? /i],
+    theirs: /scores can't be converted into double/,
+  },
+  {
+    oracles: ALL_CURRENT_ORACLES,
+    reason: 'For the same reason their numeric SORT may store nothing.',
+    subjects: [/^sort (?!.* alpha\b).* store /i],
+    theirs: /scores can't be converted into double/,
+    changesState: true,
+  },
+  {
     oracles: ['valkey9'],
     reason: 'Its BITCOUNT takes a start without an end.',
     subjects: [/^bitcount \S* \S*$/i],
