@@ -28,13 +28,11 @@ export function checkDeclaredVotes(scene: Scene): void {
   });
 }
 
-function problemOfShard(
-  { shards, formerMembers }: ShardedGroup,
-  number: number,
-  record: GroupRecord,
-): string | null {
+function problemOfShard(group: ShardedGroup, number: number, record: GroupRecord): string | null {
   const { list, former, members } = record;
   if (list === undefined || former === null) return null;
+  group.readLayout();
+  const { shards, formerMembers } = group;
   const placed = shards
     .find((shard) => shard.number === number)
     ?.members.map((name) => serverName(name, number));

@@ -47,6 +47,14 @@ export class ShardedGroup extends ServedMachines {
     return this.layout?.shards ?? [];
   }
 
+  /** Updates {@link layout}, which otherwise is as old as the last poll. */
+  readLayout(): void {
+    for (const { name } of this.machines) {
+      const layout = this.layoutAt(name);
+      if (layout !== null && layout.version > (this.layout?.version ?? 0)) this.adopt(layout);
+    }
+  }
+
   recordPowerLoss(machine: WatchedMachine): void {
     const { scene } = this;
     const { syncedUntilMs } = machine;
@@ -114,9 +122,9 @@ export class ShardedGroup extends ServedMachines {
 
   protected follow(): void {
     const { world } = this;
+    this.readLayout();
     for (const machine of this.machines) {
       const layout = this.layoutAt(machine.name);
-      if (layout !== null && layout.version > (this.layout?.version ?? 0)) this.adopt(layout);
       if (layout !== null) this.recordRemovals(machine, layout);
       machine.isWitness =
         world.machines.get(machine.name)?.options.witnesses?.includes(machine.name) === true;
