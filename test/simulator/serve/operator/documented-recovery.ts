@@ -124,7 +124,9 @@ export class DocumentedRecovery {
     const corrupt =
       advised(
         /(node-\d+)\S* has corrupt files: (?:(?!has corrupt).)*? starting with an empty data directory/,
-      ) ?? roster.hosts.find(refusesDirectory);
+      ) ??
+      // A member that the list no longer has may still hold a shard, and the status then names it.
+      [...roster.hosts, ...(output.match(/node-\d+/g) ?? [])].find(refusesDirectory);
     const removable = advised(
       /(node-\d+\S* has corrupt files: \S+) (?:(?!has corrupt).)*? that file, or remove it/,
     );
