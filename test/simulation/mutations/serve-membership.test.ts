@@ -6,6 +6,7 @@ import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js
 import { MemberRemovalController } from '../../../src/member/controllers/member-removal-controller.js';
 import { GroupController } from '../../../src/member/controllers/group-controller.js';
 import type { ControllerContext } from '../../../src/member/controllers/controller.js';
+import { isAwaitedVoter } from '../../../src/member/decisions/member-removal.js';
 import { Peers } from '../../../src/member/peers/peers.js';
 import { MasterAnnouncer } from '../../../src/member/sentinel-port/master-announcer.js';
 import type { ServedPlan } from '../../simulator/plan/plan.js';
@@ -84,6 +85,17 @@ function leaveWhenOthersAreReady(): Patch[] {
   );
 }
 
+function stayAwayWhenAwaited(): Patch[] {
+  return patch(
+    MemberRemovalController,
+    'blocksStart',
+    (original) =>
+      function (this: MemberRemovalController, groupView) {
+        return (this.successors.length > 0 && isAwaitedVoter(groupView)) || original.call(this, groupView);
+      },
+  );
+}
+
 testMutations([
   {
     name: 'without durable mode the former master starts as the master, and not the named one',
@@ -114,13 +126,14 @@ testMutations([
     rules: ['majority-serves'],
   },
   {
-    name: 'a member that has left keeps its vote',
+    name: 'a member that has left keeps its vote, and does not return for it',
     apply: () =>
       all(
         patchVoters((chosen) =>
           chosen.list?.dismissed.length ? { ...chosen, list: { ...chosen.list, dismissed: [] } } : chosen,
         ),
         leaveWhenOthersAreReady(),
+        stayAwayWhenAwaited(),
       ),
     plan: withProcedure('a failure as a member leaves'),
     rules: ['majority-serves'],
