@@ -44,7 +44,8 @@ test('the page and its title say that it is stale while its member is frozen', a
     for (const pid of pids) process.kill(pid, 'SIGCONT');
   }
   await untilHeadline(page, /^Healthy/);
-  expect(await page.title()).toBe('Healthy · Vedette');
+  // The member may still report its state from before the freeze, and then the recovery of the group.
+  await expect.poll(() => page.title(), { timeout: 60_000 }).toBe('Healthy · Vedette');
 });
 
 test('behind a reverse proxy the page reconnects after a 502 and after a silent connection, and its buttons work', async () => {
