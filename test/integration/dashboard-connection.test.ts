@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startSentinelTopology } from '../../src/index.js';
 import { formed } from '../support/counting-client.js';
 import { newPage, serve, untilHeadline } from '../support/dashboard.js';
-import { addressOf, stopped } from '../support/monitoring.js';
+import { addressOf, stopped, WAIT } from '../support/monitoring.js';
 import { freePort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 
@@ -45,7 +45,7 @@ test('the page and its title say that it is stale while its member is frozen', a
   }
   await untilHeadline(page, /^Healthy/);
   // The member may still report its state from before the freeze, and then the recovery of the group.
-  await expect.poll(() => page.title(), { timeout: 60_000 }).toBe('Healthy · Vedette');
+  await expect.poll(() => page.title(), WAIT).toBe('Healthy · Vedette');
 });
 
 test('behind a reverse proxy the page reconnects after a 502 and after a silent connection, and its buttons work', async () => {
