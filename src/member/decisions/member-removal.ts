@@ -9,6 +9,7 @@ import { sizeOf } from './durable-mode-switch.js';
 import { shardOf } from './cluster-shard-layout.js';
 import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './shard-layout-consensus.js';
+import { mostCurrentServer } from './shard-view.js';
 
 /** `switchover`: a leaving master first switches over, because a master never removes its own vote. */
 export type DepartureStep = 'stay' | 'switchover' | 'leave';
@@ -49,12 +50,9 @@ export function decideDeparture(groupView: GroupView, successors: readonly Repor
  */
 export function isAwaitedVoter({ localMember, group, shards }: GroupView): boolean {
   if (group.layout !== null || shards[0].master !== null) return false;
-  const views = shards[0].servers.flatMap(({ view }) => view ?? []);
-  const newest = views.sort((a, b) => b.term - a.term || b.offset - a.offset).at(0);
+  const newest = mostCurrentServer(shards[0].servers)?.view ?? null;
   return (
-    newest !== undefined &&
-    newest.acknowledgements > 0 &&
-    newest.recorded?.includes(localMember.name) === true
+    newest !== null && newest.acknowledgements > 0 && newest.recorded?.includes(localMember.name) === true
   );
 }
 
