@@ -12,4 +12,3 @@ export const MINIO: string;
 export function isMinioInstalled(): boolean;
 export const ACTIONLINT: string;
 export function isActionlintInstalled(): boolean;
-export const WINDOWS_NODE: string;

@@ -1,10 +1,9 @@
 /**
  * `npm run fetch-oracles`: installs the versions of Redis and Valkey that tests compare with, beside the Redis 7.0 of the
- * PATH, the Helm that checks the chart, MinIO for backups, actionlint, and Node for Windows.
+ * PATH, the Helm that checks the chart, MinIO for backups, and actionlint.
  * They come from conda-forge, so micromamba must be on the PATH.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -58,10 +57,6 @@ export function isActionlintInstalled() {
   return spawnSync(ACTIONLINT, ['-version']).status === 0;
 }
 
-export const WINDOWS_NODE = join(DOWNLOADS, 'windows-node', 'node.exe');
-/** Node 26 does not start under Debian 12's Wine 8: V8 fails to reserve its address space. */
-const WINDOWS_NODE_VERSION = '22.22.2';
-
 /** Returns why the oracle could not be installed, or null. */
 function install(oracle) {
   const { title, prefix, version, variable } = CURRENT_ORACLES[oracle];
@@ -90,18 +85,9 @@ function installActionlint() {
     : installPackage('actionlint', 'actionlint', `actionlint=${ACTIONLINT_VERSION}`);
 }
 
-/** For Wine, which the tests use only on Linux. */
-function installWindowsNode() {
-  if (existsSync(WINDOWS_NODE) || process.platform !== 'linux') return null;
-  return installPackage('Node for Windows', 'windows-node', `nodejs=${WINDOWS_NODE_VERSION}`, [
-    '--platform',
-    'win-64',
-  ]);
-}
-
-function installPackage(title, folder, specification, flags = []) {
+function installPackage(title, folder, specification) {
   const place = ['--prefix', join(DOWNLOADS, folder), '--override-channels', '--channel', 'conda-forge'];
-  const words = ['create', '--yes', '--quiet', ...place, ...flags, specification];
+  const words = ['create', '--yes', '--quiet', ...place, specification];
   const { error, status } = spawnSync('micromamba', words, { stdio: 'inherit' });
   if (error !== undefined)
     return `${title} is installed with micromamba, which does not start: ${error.message}`;
@@ -109,7 +95,7 @@ function installPackage(title, folder, specification, flags = []) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const tools = [installOldRedis, installHelm, installMinio, installActionlint, installWindowsNode];
+  const tools = [installOldRedis, installHelm, installMinio, installActionlint];
   for (const problem of [...Object.keys(CURRENT_ORACLES).map(install), ...tools.map((each) => each())]) {
     if (problem === null) continue;
     console.error(problem);

@@ -95,8 +95,6 @@ export const PARTS = {
       'guides guards cluster-procedures durability-procedures own-application-guide data-loss-table',
     ),
   ],
-  // The package in Node for Windows.
-  wine: ['integration/windows'],
   // The packed package, other releases of Node, the workflow.
   installs: within(
     'integration',

@@ -14,7 +14,6 @@ import {
   isMinioInstalled,
   isOldRedisInstalled,
   isOracleInstalled,
-  WINDOWS_NODE,
   type CurrentOracle,
 } from '../../scripts/oracles.mjs';
 import { oracleOf } from './oracles.js';
@@ -148,11 +147,6 @@ const PROGRAMS = {
     name: 'actionlint',
     howToGet: 'npm run fetch-oracles (needs micromamba)',
     isInstalled: isActionlintInstalled,
-  },
-  wine: {
-    name: 'Wine and Node for Windows',
-    howToGet: 'apt-get install wine wine64, and npm run fetch-oracles (needs micromamba)',
-    isInstalled: () => isOnPath('wine') && existsSync(WINDOWS_NODE),
   },
   'node-releases': {
     name: 'other releases of Node',
