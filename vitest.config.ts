@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { devNull } from 'node:os';
+import { availableParallelism, devNull } from 'node:os';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { ROOT, suiteOf, SUITES, TEST_FILES } from './scripts/suites.mjs';
+import { ROOT, suiteOf, SUITES, TEST_FILES } from './test/runner/suites.ts';
 
 type Project = 'built' | 'alone' | 'mocked';
 
@@ -15,9 +15,10 @@ function projectOf(path: string): Project {
   return /^\/\/ Runs alone\b/m.test(text) ? 'alone' : 'built';
 }
 
-/** The files of one project in a mode. A mode that names no suite of scripts/suites.mjs has all files. */
+/** The files of one project in a mode, which is a list of suites with commas. Any other mode has all files. */
 function filesOf(mode: string, project: Project): string[] {
-  const files = SUITES.includes(mode) ? TEST_FILES.filter((path) => suiteOf(path) === mode) : TEST_FILES;
+  const suites = mode.split(',').filter((name) => SUITES.includes(name));
+  const files = TEST_FILES.filter((path) => suites.length === 0 || suites.includes(suiteOf(path)));
   return files.filter((path) => projectOf(path) === project);
 }
 
@@ -52,7 +53,7 @@ const generatedModules: Plugin = {
 /** Begins with the files that start processes. They take longest, and the short ones then fill the gaps at the end. */
 class LongestFirst extends BaseSequencer {
   override sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const order = ['integration', 'simulation', 'differential'];
+    const order = ['integration', 'simulation', 'upgrade', 'compatibility', 'crash', 'differential'];
     const rank = ({ moduleId }: TestSpecification): number => {
       const index = order.findIndex((folder) => moduleId.includes(`/test/${folder}/`));
       return index === -1 ? order.length : index;
@@ -80,34 +81,42 @@ const NO_CLOUD = {
 const common = {
   // A forgotten `only` would hide the other tests of its file.
   allowOnly: false,
+  // A test that passes at its second try has a race, which must be found.
+  retry: 0,
   setupFiles: ['test/support/before-each-file.ts'],
   // Integration tests start real processes and wait for conditions. The limit only stops tests that hang.
   testTimeout: 300_000,
   hookTimeout: 300_000,
-  // Beside the processes of other files, a test may get a twentieth of a core.
+  // Waits end with their condition, so a long limit costs nothing, and a busy machine fails no test.
   env: { VEDETTE_WAIT_LIMIT_MS: '150000', ...NO_CLOUD },
 };
 
-export default defineConfig(({ mode }) => ({
-  test: {
-    globalSetup: ['scripts/fresh-build.mjs'],
-    // Tests with real processes wait for about half of their time, so three files at once fill two cores.
-    maxWorkers: 3,
-    sequence: { sequencer: LongestFirst },
-    reporters: ['default', './scripts/summary-reporter.mjs'],
-    projects: [
-      ...(['built', 'alone'] as const).map((name, groupOrder) => ({
-        plugins: [builtModules],
-        test: {
-          ...common,
-          name,
-          include: filesOf(mode, name),
-          isolate: false,
-          sequence: { groupOrder },
-          server: { deps: { external: [/\/dist\//] } },
+/**
+ * Each file gets a core, because real servers fail over after a few hundred milliseconds, and a starved one would count as failed.
+ * Only `npm test` has a third worker on two cores: it has few real processes, and a newcomer waits for it.
+ */
+function workersIn(mode: string): number {
+  return mode === 'short' ? 3 : availableParallelism();
+}
+
+export default defineConfig(({ mode }) => {
+  const named = (name: Project) => ({ ...common, name, include: filesOf(mode, name) });
+  const server = { deps: { external: [/\/dist\//] } };
+  return {
+    test: {
+      globalSetup: ['test/runner/fresh-build.ts'],
+      maxWorkers: workersIn(mode),
+      sequence: { sequencer: LongestFirst },
+      reporters: ['default', './test/runner/summary-reporter.ts'],
+      projects: [
+        { plugins: [builtModules], test: { ...named('built'), server, isolate: false } },
+        { plugins: [generatedModules], test: named('mocked') },
+        // Vitest begins a later group only when all files of the earlier one have ended.
+        {
+          plugins: [builtModules],
+          test: { ...named('alone'), server, maxWorkers: 1, sequence: { groupOrder: 1 } },
         },
-      })),
-      { plugins: [generatedModules], test: { ...common, name: 'mocked', include: filesOf(mode, 'mocked') } },
-    ],
-  },
-}));
+      ],
+    },
+  };
+});

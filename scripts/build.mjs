@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeCommandTables } from './build/command-tables.mjs';
-import { dist, root } from './build/dist.mjs';
+import { dist, root } from './build/dist.ts';
 import { bundleExecutables, writeUnbundledExecutables } from './build/executables.mjs';
 import { compileKernels } from './build/kernels.mjs';
 import { bundleLibrary, writeUnbundledLibrary } from './build/library.mjs';
@@ -15,7 +15,7 @@ import { writeLicences } from './build/licences.mjs';
 import { bundlePage, copyChartLibrary } from './build/page.mjs';
 import { writeSbom } from './build/sbom.mjs';
 import { compileSimulator } from './build/simulator.mjs';
-import { beginBuild } from './build/stamp.mjs';
+import { beginBuild } from './build/stamp.ts';
 import { describeTypes } from './build/types.mjs';
 
 const startedAtMs = Date.now();

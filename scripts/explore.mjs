@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT, TEST_FILES } from './suites.mjs';
+import { ROOT, TEST_FILES } from '../test/runner/suites.ts';
 
 const PROCESSES = 2;
 const VITEST = join('node_modules', 'vitest', 'vitest.mjs');

@@ -18,7 +18,7 @@ import { pathToFileURL } from 'node:url';
 import { program } from 'commander';
 import { transformSync } from 'esbuild';
 import { createInstrumenter } from 'istanbul-lib-instrument';
-import { root } from './build/dist.mjs';
+import { root } from './build/dist.ts';
 
 const DIRECTORIES = ['proxy', 'base/multiplexing', 'instance/sessions', 'replication', 'failover'];
 /** The arguments of `npm run simulate` after `--kind`. */

@@ -34,10 +34,12 @@ jobs:
         if: env.IS_NIGHTLY == 'true'
       - run: npm run test:release -- --seed "$GITHUB_RUN_NUMBER"
         if: env.IS_NIGHTLY == 'true'
-        env:
-          VEDETTE_REQUIRE_PROGRAMS: 1
       - run: npm run explore -- 30
         if: env.IS_NIGHTLY == 'true' && !cancelled()
+      # The newest outside tools can fail without a change of ours.
+      - run: npm run test:latest
+        if: env.IS_NIGHTLY == 'true' && !cancelled()
+        continue-on-error: true
   readme:
     if: github.event_name != 'schedule'
     strategy:

@@ -1,6 +1,6 @@
 /** Makes one file of a module and everything that it imports. */
 import { createHash } from 'node:crypto';
-import { write } from './dist.mjs';
+import { write } from './dist.ts';
 import { noteCopied } from './licences.mjs';
 
 /** Returns rolldown's chunk. rolldown is imported here, because some machines cannot run it. */

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { dist, write } from './dist.mjs';
+import { dist, write } from './dist.ts';
 
 const load = (path) => import(pathToFileURL(join(dist, path)));
 

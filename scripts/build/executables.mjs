@@ -1,7 +1,7 @@
 /** The bundles of the servers, of vedette, of vedette-cli and of the checkers. */
 import { basename, dirname, join, resolve } from 'node:path';
 import { bundle, writeCommonJs } from './bundle.mjs';
-import { dist, write } from './dist.mjs';
+import { dist, write } from './dist.ts';
 
 /** The bundles by their paths in dist/, with their entry modules. */
 const CLI = 'bundles/cli.cjs';

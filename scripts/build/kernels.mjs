@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { root, write } from './dist.mjs';
+import { root, write } from './dist.ts';
 import { noteCopied } from './licences.mjs';
 
 const CODE = join(root, 'src', 'data', 'kernels', 'code');

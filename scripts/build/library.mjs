@@ -10,7 +10,7 @@ import { isBuiltin } from 'node:module';
 import { join, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { bundle, writeCommonJs } from './bundle.mjs';
-import { dist, write } from './dist.mjs';
+import { dist, write } from './dist.ts';
 
 const PACKAGE = join(dist, 'index.js');
 const CLIENT = join(dist, 'client', 'index.js');

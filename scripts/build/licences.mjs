@@ -1,7 +1,7 @@
 /** The licences of the packages whose code the build copies into dist/. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { write } from './dist.mjs';
+import { write } from './dist.ts';
 
 const folders = new Set();
 

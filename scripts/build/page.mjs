@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundle } from './bundle.mjs';
-import { root, write } from './dist.mjs';
+import { root, write } from './dist.ts';
 import { noteCopied } from './licences.mjs';
 
 const SOURCE = join(root, 'src', 'operations', 'dashboard');

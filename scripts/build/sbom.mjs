@@ -1,7 +1,7 @@
 /** Writes a CycloneDX SBOM of the packages whose code is in dist/. It has no timestamp, so the same source gives the same file. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root, write } from './dist.mjs';
+import { root, write } from './dist.ts';
 import { copiedPackages } from './licences.mjs';
 
 export function writeSbom() {

@@ -1,7 +1,7 @@
 /** Compiles test/simulator/ to dist/simulator/, beside the modules that it runs. The package does not include it. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root, write } from './dist.mjs';
+import { root, write } from './dist.ts';
 
 const SIMULATOR = join(root, 'test', 'simulator');
 /** The part of an import's path that leads from test/ to src/. */

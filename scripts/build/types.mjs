@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
-import { dist, root, write } from './dist.mjs';
+import { dist, root, write } from './dist.ts';
 
 const TYPES = join(dist, 'types');
 const IMPORT = /(?:^(?:import|export|\}).* from |^import |\bimport\()['"]([^'"]+)['"]/gm;

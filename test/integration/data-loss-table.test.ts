@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { ROOT } from '../../scripts/suites.mjs';
+import { ROOT } from '../runner/suites.ts';
 import { needs } from '../support/programs.js';
 
 async function generate(options: string): Promise<string> {

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { RunDirectory } from '../../scripts/leftovers.mjs';
+import { RunDirectory } from '../runner/leftovers.ts';
 
 const WAITING = ['-e', 'setTimeout(Date,6e5)'];
 

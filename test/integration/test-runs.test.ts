@@ -1,11 +1,10 @@
 /** The scripts behind `.ci/run` and `npm run test:release`. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { runLanes, type Step } from '../../scripts/lanes.mjs';
-import { passedFiles, resultsPathOf, wasEditedSince } from '../../scripts/test-results.mjs';
+import { runSteps, type Step } from '../runner/steps.ts';
 import { ROOT, textOf } from '../support/documentation.js';
 import { needs } from '../support/programs.js';
 
@@ -19,7 +18,7 @@ function newDirectory() {
   return { root, write };
 }
 
-describe('the lanes', () => {
+describe('the steps of a run', () => {
   const step = (program: string, hasTests = true): Step => ({
     name: 'step',
     command: [process.execPath, '-e', program],
@@ -36,33 +35,40 @@ describe('the lanes', () => {
     ['a killed run', step("process.kill(process.pid, 'SIGKILL')"), '4 passed, 1 failed, 2 skipped'],
   ])('go on after %s, and end with the sums', async (_, first, sums) => {
     const lines: string[] = [];
-    const hasPassed = await runLanes([[first, PASSING], [PASSING]], {}, (line) => lines.push(line));
+    const hasPassed = await runSteps([first, PASSING, PASSING], {}, (line) => lines.push(line));
     expect([lines.at(-1), hasPassed]).toEqual([sums, sums.includes(' 0 failed')]);
   });
 });
 
-test('a file counts as passed only after a complete run on the present source', () => {
+/** Runs Vitest with the project's reporter on one test file for each body. Returns its status and its last line. */
+function runTests(bodies: readonly string[], variables = {}): [number | null, string | undefined] {
   const { root, write } = newDirectory();
-  execFileSync('git', ['init', '--quiet'], { cwd: root });
-  write('.gitignore', textOf('.gitignore'));
-  const bodies = {
-    passes: '',
-    fails: 'throw new Error()',
-    'lacks-program': "task.meta.missingProgram = { name: 'a program' }; skip()",
-    skipped: 'skip()',
-    'throws-later': 'void Promise.reject(new Error()); await new Promise((resolve) => setImmediate(resolve))',
-  };
-  for (const [name, body] of Object.entries(bodies))
-    write(`${name}.test.js`, `test('', async ({ task, skip }) => { ${body} });`);
-  const [vitest, reporter] = ['node_modules/vitest/vitest.mjs', 'scripts/summary-reporter.mjs'].map((path) =>
-    join(ROOT, path),
+  for (const [index, body] of bodies.entries())
+    write(`${index}.test.js`, `test('', async ({ task, skip }) => { ${body} });`);
+  const [vitest, reporter] = ['node_modules/vitest/vitest.mjs', 'test/runner/summary-reporter.ts'].map(
+    (path) => join(ROOT, path),
   );
-  const env = { ...process.env, VEDETTE_RESULTS: resultsPathOf(root) };
-  spawnSync(process.execPath, [vitest, 'run', '--globals', '--reporter', reporter], { cwd: root, env });
-  expect([...passedFiles(resultsPathOf(root))]).toEqual(['passes.test.js']);
-  expect([wasEditedSince(root, 0), wasEditedSince(root, Date.now())]).toEqual([true, false]);
-  write('src/new.ts', '');
-  expect([...passedFiles(resultsPathOf(root))]).toEqual([]);
+  const options = { cwd: root, env: { PATH: process.env.PATH, ...variables }, encoding: 'utf8' } as const;
+  const { status, stdout } = spawnSync(
+    process.execPath,
+    [vitest, 'run', '--globals', '--reporter', reporter],
+    options,
+  );
+  return [status, stdout.trim().split('\n').at(-1)];
+}
+
+test('a failed test and an error after a test count as failures', () => {
+  const throwsLater =
+    'void Promise.reject(new Error()); await new Promise((resolve) => setImmediate(resolve))';
+  expect(runTests(['throw new Error()', throwsLater])).toEqual([1, '1 passed, 2 failed, 0 skipped']);
+});
+
+test.each([
+  [{}, 0, '1 passed, 0 failed, 2 skipped'],
+  [{ VEDETTE_REQUIRE_PROGRAMS: '1', VEDETTE_REQUIRE_ALL_TESTS: '1' }, 1, '1 passed, 2 failed, 0 skipped'],
+])('with %j, a run with a skip and a missing program exits with %i', (variables, status, counts) => {
+  const bodies = ['', 'skip()', "task.meta.missingProgram = { name: 'a program' }; skip()"];
+  expect(runTests(bodies, variables)).toEqual([status, counts]);
 });
 
 describe.each([0, 100])('when apt-get exits with %i, .ci/install', (aptStatus) => {

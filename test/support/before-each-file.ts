@@ -7,14 +7,14 @@ import { SEED } from './fixed-seeds.js';
 
 declare module 'vitest' {
   interface TaskMeta {
-    /** The CPU time of a file, for scripts/summary-reporter.mjs. */
+    /** The CPU time of a file, for test/runner/summary-reporter.ts. */
     cpuSeconds?: number;
   }
 }
 
 fc.configureGlobal({ seed: SEED });
 
-// scripts/leftovers.mjs inspects this directory at the end of the run.
+// test/runner/leftovers.ts inspects this directory at the end of the run.
 const runDirectory = process.env.VEDETTE_RUN_DIRECTORY;
 if (runDirectory !== undefined) {
   const directory = mkdtempSync(`${runDirectory}/`);

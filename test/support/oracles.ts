@@ -8,7 +8,7 @@ export type Oracle = 'redis' | CurrentOracle;
 export const ALL_CURRENT_ORACLES = ['redis8', 'valkey9'] as const satisfies readonly Oracle[];
 export const ALL_ORACLES = ['redis', ...ALL_CURRENT_ORACLES] as const satisfies readonly Oracle[];
 
-/** The oracles for a test that is repeated for each one. The gate names a single one (scripts/suites.mjs). */
+/** The oracles for a test that is repeated for each one. The gate names a single one (test/runner/suites.ts). */
 export const ORACLES = ALL_ORACLES.filter((oracle) => oracle === (process.env.VEDETTE_ORACLE ?? oracle));
 export const CURRENT_ORACLES = ORACLES.filter((oracle) => oracle !== 'redis');
 

@@ -1,5 +1,5 @@
 /**
- * Outside programs that tests need. A test is skipped without its program, and scripts/summary-reporter.mjs tells how
+ * Outside programs that tests need. A test is skipped without its program, and test/runner/summary-reporter.ts tells how
  * to get the program.
  */
 import { spawnSync } from 'node:child_process';
@@ -18,7 +18,7 @@ import {
 } from '../../scripts/oracles.mjs';
 import { oracleOf } from './oracles.js';
 
-interface MissingProgram {
+export interface MissingProgram {
   readonly name: string;
   readonly howToGet: string;
 }

@@ -1,6 +1,6 @@
 /** The table of the suites fits the files, and the gate leaves out only what CONTRIBUTING.md says. */
 import { expect, test } from 'vitest';
-import { GATE, isVirtual, PARTS, staleNames, suiteOf, TEST_FILES } from '../../../scripts/suites.mjs';
+import { GATE, PARTS, staleNames, suiteOf, TEST_FILES } from '../../runner/suites.ts';
 import { textOf } from '../../support/documentation.js';
 
 test('each name in the table fits a file', () => {
@@ -11,7 +11,6 @@ test('a new file is in the gate unless the table says otherwise', () => {
   const names = ['unit/resp/new', 'unit/member/new', 'integration/new', 'simulation/mutations/new'];
   const paths = names.map((name) => `test/${name}.test.ts`);
   expect(paths.map(suiteOf)).toEqual(['short', 'change', 'change', 'mutations']);
-  expect(paths.map(isVirtual)).toEqual([false, true, false, true]);
 });
 
 test('the gate has all units, models and released files', () => {

@@ -1,16 +1,16 @@
 /**
- * Says when each test file runs. The gate has the suites `short`, which is `npm test`, and `change`. The parts run at night and before a
- * release (CONTRIBUTING.md). A name is a path without `test/` and `.test.ts`. One that ends with a slash is a directory, and
+ * Says when each test file runs. The gate has the suites `short`, which is `npm test`, and `change`. `npm run test:release` adds the
+ * parts (CONTRIBUTING.md). A name is a path without `test/` and `.test.ts`. One that ends with a slash is a directory, and
  * the longest name that fits a file decides.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-export const ROOT = fileURLToPath(new URL('..', import.meta.url));
+export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Each text of `names` has several names. */
-const within = (directory, ...names) =>
+const within = (directory: string, ...names: string[]): string[] =>
   names.flatMap((text) => text.split(' ').map((name) => `${directory}/${name}`));
 
 /** Cheap units, and the main paths with real processes. */
@@ -100,43 +100,36 @@ export const PARTS = {
     'integration',
     'package arguments node-releases oldest-node code-cache workflow missing-programs',
   ),
-  // Installations with the newest npm, pnpm, Yarn and Bun from the registry, so it can fail without a change.
-  'package-managers': ['integration/package-managers'],
 };
+
+/** `npm run test:latest` installs the newest npm, pnpm, Yarn, Bun and Jest. It can fail without a change, so no release waits for it. */
+export const ADVISORY = { latest: ['integration/package-managers'] };
 
 export const GATE_ORACLE = 'redis8';
 
-const SUITE_BY_NAME = Object.entries({ short: SHORT, change: CHANGE, ...PARTS })
+const SUITE_BY_NAME = Object.entries({ short: SHORT, change: CHANGE, ...PARTS, ...ADVISORY })
   .flatMap(([suite, names]) => names.map((name) => ({ name, suite })))
   .sort((a, b) => b.name.length - a.name.length);
 
-export const SUITES = [...GATE, ...Object.keys(PARTS)];
+export const SUITES = [...GATE, ...Object.keys({ ...PARTS, ...ADVISORY })];
 
 /** The paths of all test files, from the root. */
 export const TEST_FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
   .map((name) => ['test', ...name.split(sep)].join('/'))
   .filter((path) => path.endsWith('.test.ts'));
 
-function fits(name, path) {
+function fits(name: string, path: string): boolean {
   return name.endsWith('/') ? path.startsWith(`test/${name}`) : path === `test/${name}.test.ts`;
 }
 
-export function suiteOf(path) {
+export function suiteOf(path: string): string {
   const suite = SUITE_BY_NAME.find(({ name }) => fits(name, path))?.suite ?? 'change';
   const file = join(ROOT, path);
   const isForEachOracle = () => existsSync(file) && /\b(CURRENT_)?ORACLES\b/.test(readFileSync(file, 'utf8'));
   return suite === 'change' && isForEachOracle() ? 'oracles' : suite;
 }
 
-/** Whether a file runs in virtual time, or only computes. Then it does not matter when it gets the CPU. */
-export function isVirtual(path) {
-  const isReal =
-    suiteOf(path) === 'short' ||
-    ['unit/apps/embedding/', 'upgrade/processes'].some((name) => fits(name, path));
-  return !isReal && ['unit/', 'simulation/', 'upgrade/'].some((name) => fits(name, path));
-}
-
 /** The names that fit no file, for example after a file was renamed. */
-export function staleNames() {
+export function staleNames(): string[] {
   return SUITE_BY_NAME.map(({ name }) => name).filter((name) => !TEST_FILES.some((path) => fits(name, path)));
 }

@@ -1,11 +1,11 @@
 /** Tests run the code in dist/. Before a run, this builds it again if a source has changed. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { root } from './build/dist.mjs';
-import { isBuildCurrent } from './build/stamp.mjs';
+import { root } from '../../scripts/build/dist.ts';
+import { isBuildCurrent } from '../../scripts/build/stamp.ts';
 
 /** Vitest's `globalSetup`. */
-export function setup() {
+export function setup(): void {
   if (!isBuildCurrent())
     execFileSync(process.execPath, [join(root, 'scripts', 'build.mjs')], { stdio: 'inherit' });
 }

@@ -1,6 +1,6 @@
 /**
- * Finds the processes and temporary folders that a run of the tests has left, and removes them. Each test file gets a folder below
- * that of the run as its TMPDIR (test/support/before-each-file.ts). A process belongs to the run if it has such a folder in its
+ * Finds the processes and temporary directories that a run of the tests has left, and removes them. Each test file gets a directory below
+ * that of the run as its TMPDIR (test/support/before-each-file.ts). A process belongs to the run if it has such a directory in its
  * environment or works in one. Redis overwrites its environment, so both are needed. Processes are found on Linux only.
  */
 import {
@@ -18,28 +18,36 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
 /** Processes that have just been told to end get this time. */
-const PATIENCE_MS = 5000;
-/** Tests and the product give their folders this prefix. Other entries are caches of npm, Jest and the like. */
+const END_TIMEOUT_MS = 5000;
+/** Tests and the product give their directories this prefix. Other entries are caches of npm, Jest and the like. */
 const OWN_PREFIX = 'vedette-';
 
 /** The path of a Unix socket has at most 103 bytes on macOS, and the tests add up to 75 to that of the parent. */
 const MAX_PARENT_BYTES = 28;
 
 /** Creates it in /tmp if TMPDIR leaves too little room for sockets, as on macOS. */
-function makeRunDirectory() {
-  const makeIn = (parent) => realpathSync(mkdtempSync(join(parent, 'vedette')));
+function makeRunDirectory(): string {
+  const makeIn = (parent: string) => realpathSync(mkdtempSync(join(parent, 'vedette')));
   if (process.platform === 'win32' || Buffer.byteLength(realpathSync(tmpdir())) <= MAX_PARENT_BYTES)
     return makeIn(tmpdir());
   try {
     return makeIn('/tmp');
   } catch (error) {
-    console.warn(`Tests with Unix sockets need a shorter TMPDIR, or a writable /tmp: ${error.message}`);
+    console.warn(
+      `Tests with Unix sockets need a shorter TMPDIR, or a writable /tmp: ${(error as Error).message}`,
+    );
     return makeIn(tmpdir());
   }
 }
 
+interface Leftover {
+  /** The name of the TMPDIR of a test file. */
+  readonly place: string;
+  readonly what: string;
+}
+
 export class RunDirectory {
-  path = makeRunDirectory();
+  readonly path = makeRunDirectory();
 
   constructor() {
     // Some tests run programs as another user.
@@ -48,39 +56,34 @@ export class RunDirectory {
 
   /**
    * Returns a line for each thing that was left.
-   * @param withSkips files with skipped tests. Their folders are removed without a line, because a skip also skips the hooks.
+   * @param withSkips files with skipped tests. Their directories are removed without a line, because a skip also skips the hooks.
    */
-  async clear(withSkips, patienceMs = PATIENCE_MS) {
-    const deadlineMs = Date.now() + patienceMs;
+  async clear(withSkips: readonly string[], timeoutMs = END_TIMEOUT_MS): Promise<string[]> {
+    const deadlineMs = Date.now() + timeoutMs;
     while (this.#leftovers(withSkips).length > 0 && Date.now() < deadlineMs) await setTimeout(100);
-    const lines = this.list(withSkips);
+    const lines = this.#leftovers(withSkips).map(({ place, what }) => `${this.#ownerOf(place)} left ${what}`);
     this.remove();
     return lines;
   }
 
-  /** The same lines, without a wait and without removing anything. */
-  list(withSkips) {
-    return this.#leftovers(withSkips).map(({ place, what }) => `${this.#ownerOf(place)} left ${what}`);
-  }
-
-  remove() {
+  remove(): void {
     for (const { pid } of this.#processes()) unlessGone(() => process.kill(pid, 'SIGKILL'));
     rmSync(this.path, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  #leftovers(withSkips) {
+  #leftovers(withSkips: readonly string[]): Leftover[] {
     const places = readdirSync(this.path).filter(
       (name) => !name.endsWith('.owner') && !withSkips.includes(this.#ownerOf(name)),
     );
-    const folders = places.flatMap((place) =>
+    const directories = places.flatMap((place) =>
       readdirSync(join(this.path, place))
         .filter((name) => name.startsWith(OWN_PREFIX))
         .map((name) => ({ place, what: `the temporary folder ${name}` })),
     );
-    return [...this.#processes(), ...folders];
+    return [...this.#processes(), ...directories];
   }
 
-  #processes() {
+  #processes(): (Leftover & { readonly pid: number })[] {
     const pids = existsSync('/proc/self/environ')
       ? readdirSync('/proc').filter((name) => /^\d+$/.test(name))
       : [];
@@ -96,17 +99,17 @@ export class RunDirectory {
     return found.filter((each) => each !== undefined);
   }
 
-  #ownerOf(place) {
+  #ownerOf(place: string): string {
     return readFileSync(join(this.path, `${place}.owner`), 'utf8');
   }
 }
 
 /** Returns undefined if the process has just ended, or belongs to another user. */
-function unlessGone(action) {
+function unlessGone<Result>(action: () => Result): Result | undefined {
   try {
     return action();
   } catch (error) {
-    if (!['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(error.code)) throw error;
+    if (!['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code!)) throw error;
     return undefined;
   }
 }
