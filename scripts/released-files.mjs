@@ -180,11 +180,13 @@ async function fill(server, prefix) {
 /** Writes the configuration of a sentinel after a failover. */
 async function writeSentinel() {
   const directory = join(work, 'sentinels');
-  const topology = await startSentinelTopology({ processes: true, dir: directory });
+  const topology = await startSentinelTopology({ processes: true, dir: directory, guards: true });
   try {
     await (await topology.master()).kill();
     await topology.waitForFailover();
     const [sentinel] = topology.members.filter(({ role }) => role === 'sentinel');
+    // The history of the group reaches the file later than the failover.
+    await sentinel.call('SENTINEL', 'FLUSHCONFIG');
     const contents = {
       id: await sentinel.call('SENTINEL', 'MYID'),
       epoch: await currentEpoch(sentinel),

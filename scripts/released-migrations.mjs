@@ -144,10 +144,9 @@ class Migration {
 
   /** Ends all servers, and returns a description of their files. */
   async copyTo(target) {
-    const { group, sourceDirectory, clients, prefixes } = this;
+    const { group, sourceDirectory, prefixes } = this;
     const server = new Redis({ host: group.hostOf(1), port: PORT + SERVER_DISTANCE, password: 'secret' });
     const record = JSON.parse(await server.call('MIGRATION', 'STATE').finally(() => server.disconnect()));
-    const keyCounts = { source: await clients.source.dbsize(), target: await clients.target.dbsize() };
     await this.#killSource();
     await killAtOnce(group, MEMBERS);
     for (const number of MEMBERS) copyMember(group, number, join(target, String(number)));
@@ -155,7 +154,7 @@ class Migration {
     cpSync(sourceDirectory, copy, { recursive: true, filter: (path) => !path.endsWith('.lock') });
     const configuration = join(copy, 'redis.conf');
     writeFileSync(configuration, readFileSync(configuration, 'utf8').replaceAll(sourceDirectory, '.'));
-    return { prefixes, keyCounts, record };
+    return { prefixes, record };
   }
 
   async close() {
