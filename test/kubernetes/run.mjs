@@ -28,7 +28,7 @@ const options = readOptions({
   context: '',
   kubeconfig: '',
   image: '',
-  from: '939b20ac',
+  from: '7fe86222',
   'from-image': '',
   modes: MODES,
   events: Object.keys(EVENTS),

@@ -7,4 +7,4 @@
 export const REDIS_VERSION = '7.4.7';
 
 /** The version of Vedette, as in package.json. */
-export const VEDETTE_VERSION = '0.7.0';
+export const VEDETTE_VERSION = '0.8.0';
