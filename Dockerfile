@@ -8,7 +8,7 @@ RUN npm ci --no-audit --no-fund \
  && rm -f dist/bundles/*.cache \
  && mkdir -p /package/dist \
  && cp -R LICENSE package.json bin /package \
- && cp -R dist/*.* dist/bundles dist/loaders dist/page /package/dist
+ && cp -R dist/*.?js dist/*.json dist/*.txt dist/bundles dist/page /package/dist
 
 FROM ${BASE}
 COPY --from=build /package /opt/vedette

@@ -33,8 +33,7 @@ const builtModules: Plugin = {
     if (importer === undefined || !specifier.startsWith('.')) return null;
     const [top, ...below] = relative(ROOT, resolve(dirname(importer), specifier)).split(sep);
     if (top === 'test' && below[0] === 'simulator') return join(ROOT, 'dist', ...below);
-    // In dist/, the entries of the package load a bundle, whose classes are other ones.
-    return top === 'src' && below.length > 1 ? join(ROOT, 'dist', ...below) : null;
+    return top === 'src' ? join(ROOT, 'dist', ...below) : null;
   },
 };
 

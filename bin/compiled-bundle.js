@@ -1,6 +1,6 @@
 /**
  * Loads a bundle, which is one CommonJS file, together with V8's cached code for it. Loading is faster, and code that
- * first runs in a failover or in the start of a test's topology is already compiled.
+ * first runs in a failover is already compiled.
  *
  * V8 crashes with SIGSEGV on code that another release of Node compiled. So the name of a cache file contains
  * everything that the code depends on. If there is no matching cache, the first process writes one, if it can write
@@ -27,36 +27,26 @@ const FIRST_LINE = /^\/\/ ([0-9a-f]+)\n/;
 
 /**
  * Returns the exports of the bundle.
- * @param keeps the functions in a new cache: `all`, `all-apart` if another process compiles them, or those that were `used` until the process ended, which load
- * faster
+ * @param keeps the functions in a new cache: `all`, or those that were `used` until the process ended, which load faster
  */
 exports.loadBundle = function loadBundle(bundlePath, keeps = 'all') {
   const require = Module.createRequire(bundlePath);
-  const compiled = canRunCompiledCode() ? compiledBundle(bundlePath, keeps) : null;
-  if (compiled === null) return require(bundlePath);
+  // The programs themselves say that they need Node.
+  if (process.versions.bun !== undefined || process.versions.deno !== undefined) return require(bundlePath);
   const module = { exports: {} };
-  const run = compiled.script.runInThisContext();
+  const run = compiledBundle(bundlePath, keeps).script.runInThisContext();
   run.call(module.exports, module.exports, require, module, bundlePath, dirname(bundlePath));
   return module.exports;
 };
 
-function canRunCompiledCode() {
-  if (process.versions.bun !== undefined || process.versions.deno !== undefined) return false;
-  // A test runner may run this file in a context with its own Error and Array. Compiled code would run outside of that
-  // context.
-  return new Script('globalThis').runInThisContext() === globalThis;
-}
-
 /**
  * Returns the bundle as a script whose value is the function by which Node wraps a CommonJS module, and whether the
- * script came from a cache. Null for a file that only loads modules, which the build writes without a bundler, because
- * `import` works only in real modules.
+ * script came from a cache.
  */
 function compiledBundle(bundlePath, keeps) {
   // The build writes only ASCII, which is read fastest as latin1.
   const text = fs.readFileSync(bundlePath, 'latin1');
-  const hash = FIRST_LINE.exec(text)?.[1];
-  if (hash === undefined) return null;
+  const hash = FIRST_LINE.exec(text)[1];
   const source = Module.wrap(text);
   const cachePath = cachePathOf(bundlePath, hash);
   const cachedData = readCache(cachePath);
@@ -66,9 +56,6 @@ function compiledBundle(bundlePath, keeps) {
   }
   let script = null;
   if (keeps === 'all') {
-    keepCache(bundlePath, cachePath, () => (script = compileWhole(source, bundlePath)).createCachedData());
-  }
-  if (keeps === 'all-apart') {
     keepCache(bundlePath, cachePath, () => {
       const code = compileApart(bundlePath);
       script = code === null ? null : new Script(source, { filename: bundlePath, cachedData: code });
@@ -110,8 +97,6 @@ function readCache(path) {
 
 /** Writes the cache that `make` returns, if the folder is writable and no other process is writing the same cache. */
 function keepCache(bundlePath, path, make) {
-  // Making a cache changes V8's flags, which all threads share.
-  if (!require('node:worker_threads').isMainThread) return;
   const unfinishedPath = `${path}.${process.pid}`;
   const file = beginCache(path, unfinishedPath);
   if (file === null) return;

@@ -10,7 +10,7 @@ const DIST = join(__dirname, '..', 'dist');
 process.on('SIGUSR1', () => undefined);
 
 /** Runs a program from its compiled bundle, which starts fast. `keeps` is the parameter of loadBundle, and `args` go to its `main`. */
-exports.runBundle = function runBundle(name, keeps = 'all-apart', ...args) {
+exports.runBundle = function runBundle(name, keeps = 'all', ...args) {
   const path = join(DIST, 'bundles', `${name}.cjs`);
   if (existsSync(path)) loadBundle(path, keeps).main(...args);
   else sayThatNothingIsBuilt();

@@ -1,7 +1,11 @@
-/** Builds the package after `npm ci`, before `npm pack`, and when it is installed from git. */
+/**
+ * Builds the package after `npm ci`, before `npm pack`, and when it is installed from git. This one script is JavaScript, because Bun
+ * runs it below node_modules, where Node refuses TypeScript.
+ */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, unlinkSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { registerHooks, stripTypeScriptTypes } from 'node:module';
+import { basename, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = realpathSync(fileURLToPath(new URL('..', import.meta.url)));
@@ -18,12 +22,17 @@ if (!isInnerInstall) {
   // Bun, too, installs no development packages for a package from git.
   if (!existsSync(join(ROOT, 'node_modules', 'typescript-native'))) installTools();
   if (link !== null) restoreFolder(link);
-  const { isBundled } = await import('./build.mjs');
-  const isForPackage = isClone() || ['pack', 'publish'].includes(process.env.npm_command);
-  if (isForPackage && !isBundled)
-    throw new Error(
-      'The package needs its bundles. Run `npm pack` on another machine, and install that file.',
-    );
+  if (ROOT.split(sep).includes('node_modules')) registerHooks({ load: loadTypeScript });
+  await import('./build.ts');
+}
+
+function loadTypeScript(url, context, loadOther) {
+  if (!url.endsWith('.ts')) return loadOther(url, context);
+  return {
+    format: 'module',
+    source: stripTypeScriptTypes(readFileSync(new URL(url), 'utf8')),
+    shortCircuit: true,
+  };
 }
 
 function isClone() {

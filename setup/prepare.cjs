@@ -4,7 +4,7 @@ const Module = require('node:module');
 const { join } = require('node:path');
 const { runInThisContext } = require('node:vm');
 
-const LIBRARY = join(__dirname, '..', 'dist', 'loaders', 'package.cjs');
+const LIBRARY = join(__dirname, '..', 'dist', 'bundles', 'package.mjs');
 const SERVER = Symbol.for('vedette.workerServer');
 
 exports.prepareTestFile = async function prepareTestFile() {

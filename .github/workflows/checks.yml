@@ -56,6 +56,6 @@ jobs:
       - run: npm ci
       # `npm start` runs until Ctrl-C, so a script starts it, writes through its proxy, and ends it.
       - name: npm start
-        run: node scripts/try-start.mjs
+        run: node scripts/try-start.ts
       - run: npm test
         if: ${{ !cancelled() }}

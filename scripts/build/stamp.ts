@@ -6,7 +6,7 @@ import { dist, root, write } from './dist.ts';
 
 const STAMP = 'build-stamp';
 const INPUTS = [
-  ...['src', 'test/simulator', 'bin', 'scripts/build', 'scripts/build.mjs'],
+  ...['src', 'test/simulator', 'bin', 'scripts/build', 'scripts/build.ts'],
   ...['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json'],
 ];
 

@@ -2,7 +2,7 @@
  * Compares the CPU time of a few real loads with that of another commit, and names the regressions. It exits with 1 after one.
  * docs/internals/benchmarks.md describes the method. It needs Linux, git, and npm's registry.
  *
- *   npm run bench:against -- [COMMIT] [--loads bullmq,publish] [--rounds 6] [--max-rounds 24] [--appendfsync POLICY] [--slowdown PERCENT]
+ *   npm run bench -- against [COMMIT] [--loads bullmq,publish] [--rounds 6] [--max-rounds 24] [--appendfsync POLICY] [--slowdown PERCENT]
  *
  * | `get-set`, `group-get-set` | one client sends single GETs and SETs, to a server or through the proxy of three members |
  * | `pipelines`                | 50 clients send eleven commands at a time, on all types                                  |
@@ -17,8 +17,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pidsFrom } from '../support/served-members.mjs';
-import { buildCheckout, buildCommit, findCommit, UsageError } from '../support/builds.mjs';
+import { pidsFrom } from '../support/served-members.ts';
+import { buildCheckout, buildCommit, findCommit, UsageError } from '../support/builds.ts';
 import { LOADS } from './against/loads.mjs';
 import { measure, ratiosOf } from './against/rounds.mjs';
 import { compare, exitStatusOf, LEAST_ROUNDS } from './against/verdict.mjs';

@@ -10,7 +10,7 @@
  * `--write` puts the tables of these parts into docs/reference/data-loss.md. Redis is that of `npm run fetch-oracles`.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { oracleProgramPath } from '../../scripts/oracles.mjs';
+import { oracleProgramPath } from '../../scripts/oracles.ts';
 import { takeCensus } from './data-loss/census.mjs';
 import { Deployment } from './data-loss/deployment.mjs';
 import { restartMaster, SITUATIONS } from './data-loss/situations.mjs';

@@ -12,7 +12,7 @@ import { loadavg } from 'node:os';
 import { dirname } from 'node:path';
 import { Cluster, Redis } from 'ioredis';
 import { PROXY } from '../../dist/apps/vedette/compare/trial/operations.js';
-import { oracleProgramPath } from '../../scripts/oracles.mjs';
+import { oracleProgramPath } from '../../scripts/oracles.ts';
 import { measureKills } from './support/failovers.mjs';
 import { median, platform, readOptions, sum, until } from './support/harness.mjs';
 

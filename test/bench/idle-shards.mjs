@@ -5,7 +5,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { cpuNs, printTable, readOptions } from './support/harness.mjs';
 
 const { shards, seconds } = readOptions({ shards: 4, seconds: 30 });

@@ -5,7 +5,7 @@
  *   npm run bench -- long-link [--gigabytes 4.1]
  */
 import { randomBytes } from 'node:crypto';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { Connection, encode } from './support/connection.mjs';
 import { readOptions, using } from './support/harness.mjs';
 

@@ -9,7 +9,7 @@
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startSentinelTopology } from '../../dist/apps/topologies/sentinel-topology.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { Connection, encode } from './support/connection.mjs';
 import { engineOf, percentiles, platform, printTable, readOptions, sum, using } from './support/harness.mjs';
 

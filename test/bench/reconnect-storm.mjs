@@ -16,7 +16,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as tls from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { makeLocalCertificates } from '../../dist/base/platform/node/certificates/local-certificates.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { encode } from './support/connection.mjs';
 import { cpuNs, printTable, readOptions, until, using } from './support/harness.mjs';
 

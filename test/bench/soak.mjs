@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { Redis } from 'ioredis';
 import { startProxy } from '../../dist/apps/embedding/start-proxy.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { Ledger, valueOf } from './soak/ledger.mjs';
 import { readOptions } from './support/harness.mjs';
 

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ReservedPorts } from '../../dist/apps/topologies/ports/reserved-ports.js';
 import { VolatileDisk } from '../../dist/apps/topologies/volatile-disk.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { Connection, encode } from './support/connection.mjs';
 import * as harness from './support/harness.mjs';
 import { startHaproxy, startProgram } from './support/proxies.mjs';

@@ -17,7 +17,7 @@ import { digest, RealServers } from '../support/real-servers.js';
 import { nameOf, vedette } from '../support/restores.js';
 import { SentinelWorld, SERVER_PORT } from '../support/sentinel-world.js';
 import { SimulatedBackups } from '../support/simulated-backups.js';
-import { contentsOf, filesOf, RELEASES } from './releases.js';
+import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
 
 interface RecordedArchive {
   readonly moments: readonly { readonly name: string; readonly untilMs: number; readonly digest: string }[];

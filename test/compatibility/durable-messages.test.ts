@@ -11,11 +11,11 @@ import { formatState, parseState } from '../../src/failover/durable/persistent-s
 import { groupIntroduction } from '../../src/replication/group/replconf-handlers.js';
 import { BareGroup } from '../support/bare-group.js';
 import { DrivenMachine } from '../support/driven-machine.js';
-import { RELEASES } from './releases.js';
+import { directoryOf, RELEASES } from './release-archives.ts';
 
 type ByServer = Readonly<Record<'master' | 'replica' | 'restarted', string>>;
 
-const pathOf = (release: string): string => join(import.meta.dirname, release, 'durable-messages.json');
+const pathOf = (release: string): string => join(directoryOf(release), 'durable-messages.json');
 
 describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with release %s', (release) => {
   const { records, answers, files } = JSON.parse(readFileSync(pathOf(release), 'utf8')) as {

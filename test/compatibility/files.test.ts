@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
-import { contentsOf, filesOf, moveToFreePorts, nodesWithSlots, RELEASES } from './releases.js';
+import { moveToFreePorts, nodesWithSlots } from './recorded-ports.js';
+import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
 
 interface Contents {
   readonly data: {
@@ -29,7 +30,9 @@ afterEach(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-describe.each(RELEASES)('a file of release %s', (release) => {
+const releases = RELEASES.filter((release) => 'data' in contentsOf<object>(release));
+
+describe.each(releases)('a file of release %s', (release) => {
   const files = filesOf(release);
   const { data, sentinel, cluster } = contentsOf<Contents>(release);
   const copy = (name: string): void => cpSync(join(files, name), join(directory, name), { recursive: true });

@@ -10,7 +10,8 @@ import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { valueOf } from '../../src/apps/topologies/saved-configuration.js';
 import { CONFIGURATION_FILE, Member } from '../../src/apps/topologies/member.js';
 import { digest, offset, settle, syncCounts, until } from '../support/real-servers.js';
-import { contentsOf, filesOf, moveToFreePorts, nodesWithSlots, RELEASES } from './releases.js';
+import { moveToFreePorts, nodesWithSlots } from './recorded-ports.js';
+import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
 
 interface Contents {
   readonly replication: { readonly digest: string; readonly replicationId: string; readonly offset: number };
@@ -68,7 +69,6 @@ function field(server: Member, name: string): Promise<string | undefined> {
   return server.info(name, 'replication');
 }
 
-// The first release had no such files.
 const releases = RELEASES.filter((release) => existsSync(join(filesOf(release), 'durable')));
 
 describe.each(releases)('with the files of release %s', (release) => {

@@ -8,10 +8,10 @@ import { CORRUPTIBLE_FILES } from '../simulator/serve/file-corruption.js';
 import { DIRECTORY, type ServedWorld } from '../simulator/serve/served-world.js';
 import { freeMemberPort } from '../support/ports.js';
 import { connect, LIMIT_MS } from '../support/served-calls.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { runVedetteIn } from '../support/virtual-commands.js';
 import { filesIn, hostOf, numbersIn, startedFrom, type RecordedMembers } from './recorded-members.js';
-import { contentsOf, filesOf, RELEASES } from './releases.js';
+import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
 
 interface RecordedGroup extends RecordedMembers {
   readonly password: string;
@@ -169,7 +169,7 @@ async function copied(from: string, recordedPort: number): Promise<ServedMembers
 
 // Here the folders are copies, and the command line reads them too. Other systems have only one loopback address.
 test.skipIf(process.platform !== 'linux')(
-  'real members start from the folders of the last release',
+  'real members start from the newest recorded folders',
   { timeout: 300_000 },
   async () => {
     const { folder, recorded } = groups.findLast(({ kind }) => kind === 'witness')!;

@@ -5,7 +5,7 @@ import type { Reply } from '../../src/client/reply.js';
 import { connect } from '../support/served-calls.js';
 import { runVedetteIn } from '../support/virtual-commands.js';
 import { hostOf, installMachine, startedFrom } from './recorded-members.js';
-import { contentsOf, filesOf, RELEASES } from './releases.js';
+import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
 
 interface RecordedMigrations {
   readonly port: number;

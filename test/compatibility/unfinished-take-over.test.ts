@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { DIRECTORY, ServedWorld } from '../simulator/serve/served-world.js';
 import { call, untilReady } from '../support/served-calls.js';
 import { filesIn } from './recorded-members.js';
-import { filesOf } from './releases.js';
+import { filesOf } from './release-archives.ts';
 
 const HOSTS = ['a', 'b', 'c'];
 

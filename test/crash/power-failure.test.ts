@@ -12,7 +12,7 @@ import { freeMemberPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 import { RawClient } from '../support/raw-client.js';
 import { RealServers, until } from '../support/real-servers.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { ThinVolume } from '../support/thin-volume.js';
 
 needs('posix');

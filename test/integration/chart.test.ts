@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { loadAll } from 'js-yaml';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { HELM } from '../../scripts/oracles.mjs';
+import { HELM } from '../../scripts/oracles.ts';
 import { needs } from '../support/programs.js';
 
 needs('helm');

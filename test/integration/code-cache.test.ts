@@ -79,14 +79,6 @@ test('other flags and another text of the same length get their own cache', () =
   expect(load()).toBe('cached two');
 });
 
-test('a file that only imports modules, which the build writes without a bundler, runs without a cache', () => {
-  writeFileSync(join(directory, 'module.mjs'), "export const answer = () => console.log('imported');");
-  writeFileSync(bundle, "exports.main = async () => (await import('./module.mjs')).answer();\n");
-  const program = `require(${JSON.stringify(LOADER)}).loadBundle(${JSON.stringify(bundle)}).main();`;
-  expect(spawnSync(process.execPath, ['--eval', program], { encoding: 'utf8' }).stdout).toBe('imported\n');
-  expect(caches()).toEqual(['module.mjs']);
-});
-
 test('a damaged cache is replaced', () => {
   load();
   const [name] = caches();

@@ -6,7 +6,7 @@ import { ROOT } from '../runner/suites.ts';
 import { needs } from '../support/programs.js';
 
 async function generate(options: string): Promise<string> {
-  const args = ['scripts/bench.mjs', 'data-loss', ...options.split(' ')];
+  const args = ['scripts/bench.ts', 'data-loss', ...options.split(' ')];
   return (await promisify(execFile)(process.execPath, args, { cwd: ROOT })).stdout;
 }
 

@@ -5,7 +5,7 @@ import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { freeMemberPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 
 const ALL = [1, 2, 3];
 const SIDECAR = 4;

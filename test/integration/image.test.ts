@@ -11,7 +11,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { ROOT } from '../support/documentation.js';
 import { freeMemberPort, freePorts } from '../support/ports.js';
 import { needs } from '../support/programs.js';
-import { pidsFrom } from '../support/served-members.mjs';
+import { pidsFrom } from '../support/served-members.ts';
 
 interface Service {
   readonly command: string[];

@@ -3,7 +3,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freeMemberPort } from '../support/ports.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 
 const THREE = [1, 2, 3];
 const PATIENTLY = { timeout: 90_000, interval: 100 };

@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
+import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/oracles.ts';
 import { InstalledPackage } from '../support/installed-package.js';
 import { freeFirstPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';

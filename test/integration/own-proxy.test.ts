@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startProxy } from '../../src/index.js';
 import { makeLocalCertificates } from '../../src/base/platform/node/certificates/local-certificates.js';
 import { freeMemberPort, freePort } from '../support/ports.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 
 const SLOW = { timeout: 600_000 };
 const PATIENTLY = { timeout: 120_000, interval: 100 };

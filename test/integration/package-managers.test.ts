@@ -7,7 +7,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
+import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/oracles.ts';
 import { ROOT } from '../support/documentation.js';
 import { needs } from '../support/programs.js';
 

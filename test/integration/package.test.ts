@@ -29,7 +29,7 @@ import { exampleOf, shellBlocks } from '../support/documentation.js';
 import { CLEAN_EXIT_FLAGS, InstalledPackage } from '../support/installed-package.js';
 import { needs, pathOf } from '../support/programs.js';
 import { freeMemberPort, freePort } from '../support/ports.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 
 const run = promisify(execFile);
 const MODULES = resolve(import.meta.dirname, '../../node_modules');
@@ -197,9 +197,6 @@ describe('the library', () => {
       'ClusterDiscovery DiscoveryError MasterDiscovery ReplyError',
       '',
     ]);
-    expect(readdirSync(join(installed.directory, 'dist', 'bundles')).join()).toMatch(
-      /package\.cjs\.[^,]+\.cache/,
-    );
   });
 
   test('leaves no resource after stop(), and the program ends by itself', async () => {

@@ -2,8 +2,8 @@
 import { spawn } from 'node:child_process';
 import { Redis } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
-import { NpmStart } from '../../scripts/npm-start.mjs';
-import { groupsOf, withCommandTable } from '../../scripts/reference/command-table.mjs';
+import { NpmStart } from '../support/npm-start.ts';
+import { groupsOf, withCommandTable } from '../../scripts/reference/command-table.ts';
 import { exampleOf, GuideProject, shellBlocks, textOf } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';

@@ -4,7 +4,7 @@ import { createClient, createSentinel } from 'redis-6';
 import { expect, onTestFinished, test } from 'vitest';
 import { freeMemberPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 
 const PATIENTLY = { timeout: 60_000, interval: 50 };
 const ALL = [1, 2, 3];

@@ -14,7 +14,7 @@ import { startSentinelTopology, type SentinelTopology } from '../../src/apps/top
 import { addressOf, vedette } from '../support/monitoring.js';
 import { freeMemberPort } from '../support/ports.js';
 import { needs, type Program } from '../support/programs.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 
 const platform = createNodePlatform();
 const PATIENTLY = { timeout: 60_000, interval: 100 };

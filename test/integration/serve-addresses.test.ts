@@ -7,7 +7,7 @@ import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { runVedette } from '../../src/apps/vedette/program.js';
 import { freeMemberPort } from '../support/ports.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 
 async function outputOf(line: string, environment: object = {}, program = runVedette): Promise<string> {
   const platform = createNodePlatform();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { freeMemberPort } from '../support/ports.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { pauseWriter } from '../support/steady-writer.js';
 
 const THREE = [1, 2, 3];

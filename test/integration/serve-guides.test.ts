@@ -8,7 +8,7 @@ import { clientAt, masterOf, THREE } from '../support/counting-client.js';
 import { codeBlocks, GuideProject, textOf } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
 import { DEBIAN_GO_PATH, needs } from '../support/programs.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { missingLines, outputOf } from '../support/documented-output.js';
 
 needs('loopback-addresses');

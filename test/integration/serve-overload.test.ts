@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { DEFAULT_DOWN_AFTER_MS } from '../../src/member/timeouts.js';
 import { clientAt, masterOf } from '../support/counting-client.js';
 import { freeMemberPort } from '../support/ports.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 
 const MEMBERS = [1, 2, 3];
 const CLIENTS = 200;

@@ -15,7 +15,7 @@ import {
   whileCounting,
 } from '../support/counting-client.js';
 import { codeBlocks } from '../support/documentation.js';
-import type { ServedMembers } from '../support/served-members.mjs';
+import type { ServedMembers } from '../support/served-members.ts';
 import { missingLines, outputOf } from '../support/documented-output.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 

@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { codeBlocks } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
-import { ServedMembers } from '../support/served-members.mjs';
+import { ServedMembers } from '../support/served-members.ts';
 import { missingLines, outputOf } from '../support/documented-output.js';
 
 const SERVER = join(import.meta.dirname, '../../bin/vedette-server');

@@ -14,7 +14,7 @@ import {
   THREE,
   whileCounting,
 } from '../support/counting-client.js';
-import type { ServedMembers } from '../support/served-members.mjs';
+import type { ServedMembers } from '../support/served-members.ts';
 
 const PATIENTLY = { timeout: 90_000, interval: 100 };
 const LIMIT = { timeout: 600_000 };

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { clientAt, formed, newMembers, THREE, whileCounting } from '../support/counting-client.js';
 import { codeBlocks } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
-import type { ServedMembers } from '../support/served-members.mjs';
+import type { ServedMembers } from '../support/served-members.ts';
 import { missingLines, outputOf } from '../support/documented-output.js';
 
 const PAGE = 'docs/sharding.md';

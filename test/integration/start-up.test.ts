@@ -142,7 +142,7 @@ describe('the executables', () => {
     expect(help.stderr).toMatch(/^Usage: vedette-server /);
   });
 
-  it('the executables and the imported package run from code that was compiled in advance', () => {
+  it('the executables run from code that was compiled in advance', () => {
     const isFromCache = (bundle: string, program: string): string => {
       const source = `
         const { compiledBundle } = require(${JSON.stringify(join(BIN, 'compiled-bundle.js'))});
@@ -156,7 +156,6 @@ describe('the executables', () => {
     expect(isFromCache('bundles/server.cjs', 'vedette-sentinel')).toBe('true\n');
     expect(isFromCache('bundles/serve.cjs', 'vedette')).toBe('true\n');
     expect(isFromCache('bundles/cli.cjs', 'vedette-cli')).toBe('true\n');
-    expect(isFromCache('bundles/package.cjs', 'vedette-cli')).toBe('true\n');
   });
 
   it('the executables give the server a heap as large as the memory of any machine', () => {

@@ -2,7 +2,7 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { ACTIONLINT } from '../../scripts/oracles.mjs';
+import { ACTIONLINT } from '../../scripts/oracles.ts';
 import { ROOT } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
@@ -17,7 +17,7 @@ test('the workflow passes actionlint', () => {
 });
 
 test('its script writes through the proxy of `npm start`, and ends it', async () => {
-  const args = ['scripts/try-start.mjs', '--port', String(await freeFirstPort(3, 20_000))];
+  const args = ['scripts/try-start.ts', '--port', String(await freeFirstPort(3, 20_000))];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT });
   expect(stdout).toContain('The proxy has taken a write.');
 });

@@ -7,5 +7,5 @@ import { isBuildCurrent } from '../../scripts/build/stamp.ts';
 /** Vitest's `globalSetup`. */
 export function setup(): void {
   if (!isBuildCurrent())
-    execFileSync(process.execPath, [join(root, 'scripts', 'build.mjs')], { stdio: 'inherit' });
+    execFileSync(process.execPath, [join(root, 'scripts', 'build.ts')], { stdio: 'inherit' });
 }

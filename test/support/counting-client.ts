@@ -2,7 +2,7 @@
 import { Redis, type RedisOptions } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
 import { freeMemberPort } from './ports.js';
-import { ServedMembers } from './served-members.mjs';
+import { ServedMembers } from './served-members.ts';
 import { pauseWriter } from './steady-writer.js';
 
 export const THREE = [1, 2, 3];

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
-import { headingsIn } from '../../scripts/reference/anchors.mjs';
+import { headingsIn } from '../../scripts/reference/anchors.ts';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
 

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import { MINIO } from '../../scripts/oracles.mjs';
+import { MINIO } from '../../scripts/oracles.ts';
 import { openLocation } from '../../src/operations/backup/backup-location.js';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { withStorage } from '../../src/base/platform/node/storage/index.js';

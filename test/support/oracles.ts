@@ -1,5 +1,5 @@
 /** The stock servers that tests compare with. `needs(oracle)` of programs.ts skips a test without one. */
-import { oracleProgramPath, type CurrentOracle } from '../../scripts/oracles.mjs';
+import { oracleProgramPath, type CurrentOracle } from '../../scripts/oracles.ts';
 import type { Engine } from '../../src/apps/topologies/programs.js';
 
 /** Redis 7.0 from the PATH, Redis 8.8 or Valkey 9.1. */

@@ -6,7 +6,6 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { TestRunner } from 'vitest';
-import { NODE_RELEASES, nodeReleaseDirectory } from '../../scripts/node-releases.mjs';
 import {
   CURRENT_ORACLES,
   isActionlintInstalled,
@@ -14,8 +13,10 @@ import {
   isMinioInstalled,
   isOldRedisInstalled,
   isOracleInstalled,
+  NODE_RELEASES,
+  nodeReleaseDirectory,
   type CurrentOracle,
-} from '../../scripts/oracles.mjs';
+} from '../../scripts/oracles.ts';
 import { oracleOf } from './oracles.js';
 
 export interface MissingProgram {
@@ -150,7 +151,7 @@ const PROGRAMS = {
   },
   'node-releases': {
     name: 'other releases of Node',
-    howToGet: 'npm run fetch-node-releases (Linux on x64)',
+    howToGet: 'npm run fetch-oracles (Linux on x64)',
     isInstalled: () => NODE_RELEASES.every((version) => existsSync(nodeReleaseDirectory(version))),
   },
 } satisfies Record<string, MissingProgram & { isInstalled(): boolean }>;

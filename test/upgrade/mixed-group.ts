@@ -6,7 +6,7 @@ import { ProcessTable } from '../../src/base/platform/virtual/process-table.js';
 import { VirtualWatchdog } from '../../src/base/platform/virtual/watchdog.js';
 import { ServedClient } from '../simulator/serve/served-client.js';
 import { PASSWORD, ServedWorld, type ServedOptions } from '../simulator/serve/served-world.js';
-import { builtRelease } from '../support/builds.mjs';
+import { builtRelease } from '../support/builds.ts';
 import { connect, LIMIT_MS } from '../support/served-calls.js';
 
 const loadReleased = async (path: string) =>

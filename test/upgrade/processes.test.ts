@@ -1,7 +1,7 @@
 /** An upgrade with real processes, and the commands of the last release at the upgraded group. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease } from '../support/builds.mjs';
+import { builtRelease } from '../support/builds.ts';
 import { masterOf, newMembers, restartEach, THREE } from '../support/counting-client.js';
 
 const PATIENTLY = { timeout: 90_000, interval: 1000 };

@@ -9,7 +9,7 @@ import { PASSWORD } from '../simulator/serve/served-world.js';
 import { targetOfMembers } from '../../src/operations/monitoring/reading/member-probe-target.js';
 import { fromVersion6, toVersion6 } from '../../src/member/peers/version-6.js';
 import { settled } from '../simulation/verdict/served-experiment.js';
-import { builtRelease } from '../support/builds.mjs';
+import { builtRelease } from '../support/builds.ts';
 import { THREE } from '../support/served-calls.js';
 import { MixedGroup } from './mixed-group.js';
 

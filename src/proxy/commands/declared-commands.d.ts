@@ -1,4 +1,4 @@
-/** The build derives this module from the server's command table (scripts/build/command-tables.mjs). */
+/** The build derives this module from the server's command table (scripts/build/command-tables.ts). */
 
 /** Lower-case names, separated by spaces. `name|subcommand` is a subcommand. */
 export const READS: string;

@@ -1,6 +1,6 @@
 /** Three members of `vedette serve`, with the connections that send load through the proxy of the first one. */
 import { ReservedPorts } from '../../../dist/apps/topologies/ports/reserved-ports.js';
-import { ServedMembers } from '../../support/served-members.mjs';
+import { ServedMembers } from '../../support/served-members.ts';
 import { MeasuredServer } from '../commands/harness/measured-server.mjs';
 import { Connection } from '../support/connection.mjs';
 import { platform } from '../support/harness.mjs';

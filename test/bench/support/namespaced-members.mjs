@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { networkInterfaces } from 'node:os';
-import { ServedMembers } from '../../support/served-members.mjs';
+import { ServedMembers } from '../../support/served-members.ts';
 
 const BRIDGE = 'members';
 /** Otherwise the bridge takes the address of a link, whose packets then still arrive after it is cut off. */

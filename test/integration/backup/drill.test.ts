@@ -8,7 +8,7 @@ import { idIn } from '../../../src/operations/backup/format/object-names.js';
 import { codeBlocks, GuideProject } from '../../support/documentation.js';
 import { freeMemberPort } from '../../support/ports.js';
 import { needs } from '../../support/programs.js';
-import { ServedMembers } from '../../support/served-members.mjs';
+import { ServedMembers } from '../../support/served-members.ts';
 import { missingLines, outputOf } from '../../support/documented-output.js';
 
 const PAGE = 'docs/backups.md';

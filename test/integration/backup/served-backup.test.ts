@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
 import { freeMemberPort } from '../../support/ports.js';
 import { OUR_CLI } from '../../support/running-server.js';
-import { ServedMembers } from '../../support/served-members.mjs';
+import { ServedMembers } from '../../support/served-members.ts';
 
 const ALL = [1, 2, 3];
 

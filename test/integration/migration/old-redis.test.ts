@@ -1,7 +1,7 @@
 /** `vedette migrate` from a Redis before 7.0. */
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { OLD_REDIS } from '../../../scripts/oracles.mjs';
+import { OLD_REDIS } from '../../../scripts/oracles.ts';
 import { MemberPool } from '../../../src/apps/topologies/member-pool.js';
 import type { Member } from '../../../src/apps/topologies/member.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { startCluster } from '../../../src/index.js';
 import { freeMemberPort, freePort } from '../../support/ports.js';
 import { RawClient } from '../../support/raw-client.js';
-import { ServedMembers } from '../../support/served-members.mjs';
+import { ServedMembers } from '../../support/served-members.ts';
 
 const POLL = { timeout: 60_000, interval: 50 };
 const SENTINEL_PORT_OFFSET = 20_000;

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { importProblem, layerOf, LAYERS } from '../../../scripts/source-layers.mjs';
+import { importProblem, layerOf, LAYERS } from '../../../scripts/lint/source-layers.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const SOURCE = join(ROOT, 'src');

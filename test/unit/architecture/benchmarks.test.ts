@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { ROOT } from '../../runner/suites.ts';
 
 const bench = (...args: string[]) =>
-  spawnSync(process.execPath, ['scripts/bench.mjs', ...args], { cwd: ROOT, encoding: 'utf8' });
+  spawnSync(process.execPath, ['scripts/bench.ts', ...args], { cwd: ROOT, encoding: 'utf8' });
 
 test('without a name the runner lists every benchmark with a description', () => {
   const listed = [...bench().stdout.matchAll(/^ {2}(\S+) +\S/gm)].map(([, name]) => `${name}.mjs`);

@@ -2,9 +2,9 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { INTERNAL_NAMES } from '../../../scripts/reference/command-lines.mjs';
-import { commandsPage } from '../../../scripts/reference/commands-page.mjs';
-import { metricsPage } from '../../../scripts/reference/metrics-page.mjs';
+import { INTERNAL_NAMES } from '../../../scripts/reference/command-lines.ts';
+import { commandsPage } from '../../../scripts/reference/commands-page.ts';
+import { metricsPage } from '../../../scripts/reference/metrics-page.ts';
 import { ROOT, textOf } from '../../support/documentation.js';
 
 const COMMANDS = textOf('docs/reference/commands.md');

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path/posix';
 import { describe, expect, test } from 'vitest';
-import { anchorsIn } from '../../../scripts/reference/anchors.mjs';
+import { anchorsIn } from '../../../scripts/reference/anchors.ts';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
 import { codeBlocks, ROOT, textOf } from '../../support/documentation.js';
 

@@ -1,7 +1,7 @@
 /** docs/reference/settings.md is current, and has each name that Vedette adds to those of Redis and Valkey. */
 import { expect, test } from 'vitest';
-import { namesInCode } from '../../../scripts/reference/names.mjs';
-import { mismatchesOf, settingsPage } from '../../../scripts/reference/settings-page.mjs';
+import { namesInCode } from '../../../scripts/reference/names.ts';
+import { mismatchesOf, settingsPage } from '../../../scripts/reference/settings-page.ts';
 import { textOf } from '../../support/documentation.js';
 
 const names = namesInCode();

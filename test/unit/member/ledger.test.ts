@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { filesOf } from '../../compatibility/release-archives.ts';
 import { SEED } from '../../support/fixed-seeds.js';
 import { configFollowsModel, LEDGER_PATH, Ledgers, ledgersConverge } from '../../support/ledgers.js';
 
@@ -106,8 +107,7 @@ test('the file stays small while one user changes again and again', () => {
 });
 
 test('a file of 0.3.0 opens, and keeps its changes', () => {
-  const path = '../../compatibility/0.3.0-6676e4c5/files/members/1/member/changes.json';
-  const text = readFileSync(new URL(path, import.meta.url), 'utf8');
+  const text = readFileSync(`${filesOf('0.3.0-6676e4c5')}/members/1/member/changes.json`, 'utf8');
   const released = JSON.parse(text) as { changes: { list: object[] } };
   const group = new Ledgers();
   group.powerCycle(0, text);

@@ -1,4 +1,4 @@
-/** `npm run bench:against` names a load only if its rounds show more than noise. */
+/** `npm run bench -- against` names a load only if its rounds show more than noise. */
 import { expect, test } from 'vitest';
 import { compare, exitStatusOf } from '../../../bench/against/verdict.mjs';
 

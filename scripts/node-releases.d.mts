@@ -1,2 +1,0 @@
-export const NODE_RELEASES: readonly string[];
-export function nodeReleaseDirectory(version: string): string;

@@ -1,1 +1,0 @@
-export function builtRelease(): Promise<string>;
