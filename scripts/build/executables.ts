@@ -31,8 +31,6 @@ async function writeBundle(entry: string, path: string): Promise<void> {
   const { code } = await bundle(
     {
       input: join(dist, entry),
-      // hdr-histogram-js hides a `require` from bundlers in this way.
-      checks: { eval: false },
       external: (name, importer) =>
         asideOf(importer === undefined ? name : resolve(dirname(importer), name)) !== undefined,
     },

@@ -1,5 +1,5 @@
 /** Prints the output of the `vedette` commands: lines of text, or one JSON object per line. */
-import picocolors from 'picocolors';
+import { styleText } from 'node:util';
 import { formatTimestamp } from '../../base/log/timestamp.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { supportsEscapeCodes, type Terminal } from '../../base/platform/terminal.js';
@@ -10,9 +10,27 @@ const CLEAR_LINE = '\r\x1b[K';
 const FIELD_INDENT = 2;
 const FIELD_NAME_WIDTH = 11;
 
+type Colors = Readonly<
+  Record<'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan', (text: string) => string>
+>;
+
+function createColors(isEnabled: boolean): Colors {
+  // Node would judge by its own standard output, which need not be this terminal.
+  const style = (name: keyof Colors) => (text: string) =>
+    isEnabled ? styleText(name, text, { validateStream: false }) : text;
+  return {
+    bold: style('bold'),
+    dim: style('dim'),
+    red: style('red'),
+    green: style('green'),
+    yellow: style('yellow'),
+    cyan: style('cyan'),
+  };
+}
+
 export class OutputPrinter {
   /** Adds no colors when the output does not support them or they are not wanted. */
-  readonly colors: ReturnType<typeof picocolors.createColors>;
+  readonly colors: Colors;
 
   private readonly hasEscapeCodes: boolean;
   private footerText = '';
@@ -23,7 +41,7 @@ export class OutputPrinter {
     readonly isJson: boolean,
   ) {
     this.hasEscapeCodes = supportsEscapeCodes(terminal, platform.processes.environment);
-    this.colors = picocolors.createColors(this.hasEscapeCodes && !isJson);
+    this.colors = createColors(this.hasEscapeCodes && !isJson);
   }
 
   line(text = ''): void {

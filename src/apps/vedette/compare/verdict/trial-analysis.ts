@@ -1,6 +1,6 @@
 /** Computes the figures of a trial from its observations. Pure. */
-import { build } from 'hdr-histogram-js';
 import { maxOf, minOf } from '../../../../base/platform/arrays.js';
+import { valuesAtPercentiles } from '../../../../base/platform/node/histogram.js';
 import type { LatencyPoint, PhaseMark, Throughput, TrialResult } from '../results.js';
 import { needsFailover } from '../settings.js';
 import { rounded } from '../statistics.js';
@@ -183,17 +183,11 @@ function clientPhases(seen: Observation, affected: readonly Operation[]): PhaseM
 }
 
 function latencyOf(operations: readonly Operation[]): LatencyPoint[] {
-  const histogram = build({ highestTrackableValue: 3_600_000_000, numberOfSignificantValueDigits: 3 });
-  for (const operation of operations) {
-    if (!isAcknowledged(operation)) continue;
-    histogram.recordValue(Math.max(1, Math.round((operation.endMs - operation.dueMs) * MICROSECONDS)));
-  }
-  return PERCENTILES.map((percentile) => ({
-    percentile,
-    ms:
-      (percentile === 0 ? histogram.minNonZeroValue : histogram.getValueAtPercentile(percentile)) /
-      MICROSECONDS,
-  }));
+  const latencies = operations
+    .filter(isAcknowledged)
+    .map(({ endMs, dueMs }) => Math.max(1, Math.round((endMs - dueMs) * MICROSECONDS)));
+  const values = valuesAtPercentiles(latencies, PERCENTILES);
+  return PERCENTILES.map((percentile, index) => ({ percentile, ms: values[index]! / MICROSECONDS }));
 }
 
 function throughputOf(operations: readonly Operation[], { faultMs, endMs }: Observation): Throughput {
