@@ -12,7 +12,7 @@ import { ACTIVE_MASTER } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { at, clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
-import { all, patch, patchGetter, type Patch } from './patch.js';
+import { all, patch, patchGetter, patchPrivate, type Patch } from './patch.js';
 
 function renumbered(isSwapped: boolean): (seed: string) => Plan {
   const fault = at(1000, 300, { kind: 'renumbering', isSwapped, names: 'stale' });
@@ -92,7 +92,7 @@ testMutations([
   },
   {
     name: 'a master without an address is never suspected',
-    apply: () => patch(FailureDetector, 'check' as never, ignoreWithoutAddress as never),
+    apply: () => patchPrivate(FailureDetector, (self) => self['check'], ignoreWithoutAddress),
     plan: masterWithNewId,
     rules: ['availability'],
   },

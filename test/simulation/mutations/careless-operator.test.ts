@@ -12,7 +12,7 @@ import { carelessScenario, stepAt } from '../../simulator/scenarios/careless-sce
 import { at } from '../../simulator/scenarios/scenarios.js';
 import { serverRole } from '../../simulator/serve/operator/steps.js';
 import { testMutations } from './mutation.js';
-import { patch, patchGetter } from './patch.js';
+import { overwrite, patch, patchGetter } from './patch.js';
 
 const MIB = 1024 * 1024;
 
@@ -31,7 +31,7 @@ testMutations([
         'run',
         (original) =>
           function (this: ServerRestore) {
-            Object.assign(this['request'], { replaces: true });
+            overwrite(this['request'], ({ replaces }) => replaces, true);
             return original.call(this);
           },
       ),

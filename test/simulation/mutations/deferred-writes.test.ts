@@ -1,7 +1,5 @@
 /** Deliberate faults in a replica that acknowledges writes before it executes them. */
 import { Rewrite } from '../../../src/engine/persistence/aof/rewrite.js';
-import type { Client } from '../../../src/engine/server/clients/client.js';
-import type { Server } from '../../../src/engine/server/server.js';
 import { DeferredWrites } from '../../../src/replication/replica/deferred-writes.js';
 import { StreamApplier } from '../../../src/replication/replica/stream-applier.js';
 import type { Fault } from '../../simulator/faults/fault.js';
@@ -9,7 +7,7 @@ import type { ServedPlan } from '../../simulator/plan/plan.js';
 import { at } from '../../simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
-import { patch } from './patch.js';
+import { overwrite, patch, patchPrivate } from './patch.js';
 
 /** Any of these may be the first to show that a dataset lacks a write. */
 const RULES = [
@@ -40,7 +38,7 @@ testMutations([
         'accept',
         (take) =>
           function (this: DeferredWrites, ...args) {
-            const { propagation } = (Reflect.get(this, 'client') as Client).server;
+            const { propagation } = this['client'].server;
             const { audience } = propagation;
             propagation.audience = 'nobody';
             const length = take.apply(this, args);
@@ -54,17 +52,17 @@ testMutations([
   {
     name: 'the base of a rewrite lacks the deferred writes',
     apply: () =>
-      patch(
+      patchPrivate(
         Rewrite,
-        'beginWhenIdle' as never,
-        (begin: () => void) =>
-          function (this: { readonly server: Server }) {
-            const { server } = this;
+        (self) => self['beginWhenIdle'],
+        (begin) =>
+          function (this: Rewrite) {
+            const server = this['server'];
             const { deferredWork } = server;
             server.deferredWork = null;
             begin.call(this);
             server.deferredWork = deferredWork;
-          } as never,
+          },
       ),
     plan: busy(replicasRestart, ['auto-aof-rewrite-min-size 4kb']),
     timings: 3,
@@ -79,7 +77,7 @@ testMutations([
           name,
           (end) =>
             function (this: StreamApplier) {
-              Reflect.set(Reflect.get(this, 'deferred') as DeferredWrites, 'length', 0);
+              overwrite(this['deferred'], (writes) => writes['length'], 0);
               this.client.server.deferredWork = null;
               end.call(this);
             },

@@ -12,7 +12,7 @@ import { at, replicationScenario } from '../../simulator/scenarios/scenarios.js'
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { BareGroup } from '../../support/bare-group.js';
 import { testMutations, testMutationsWith } from './mutation.js';
-import { all, patch } from './patch.js';
+import { all, patch, patchPrivate } from './patch.js';
 import { journaledDeadWrite } from './rewind-stories.js';
 
 type Done = (error: Error | null) => void;
@@ -22,7 +22,7 @@ const MACHINES = ['node-1', 'node-2', 'node-3'];
 const RULES = ['synced-log', 'recovery'];
 
 function segmentsOf(journal: Journal): { readonly handle: FileHandle; usedBytes: number }[] {
-  return Reflect.get(journal, 'segments') as ReturnType<typeof segmentsOf>;
+  return journal['segments'];
 }
 
 function blackoutAt(atMs: number): Fault {
@@ -109,16 +109,16 @@ testMutations([
   {
     name: 'a record of the journal follows a write that is not durable',
     apply: () =>
-      patch(
+      patchPrivate(
         AofAppender,
-        'copyToJournal' as never,
-        (copy: () => void) =>
-          function (this: { durable: number; readonly written: number }) {
-            const { durable } = this;
-            this.durable = this.written;
+        (self) => self['copyToJournal'],
+        (copy) =>
+          function (this: AofAppender) {
+            const durable = this['durable'];
+            this['durable'] = this['written'];
             copy.call(this);
-            this.durable = durable;
-          } as never,
+            this['durable'] = durable;
+          },
       ),
     plan: powerFailureAfterSkippedSyncs,
     timings: 6,
@@ -127,10 +127,10 @@ testMutations([
   ...(['aof-always', 'aof-everysec'] as const).map((persistence) => ({
     name: `a running server forgets a failed fsync (${persistence})`,
     apply: () =>
-      patch(
+      patchPrivate(
         AofAppender,
-        'syncFailed' as never,
-        () => ((_file: unknown, _error: Error, done: Done) => done(null)) as never,
+        (self) => self['syncFailed'],
+        () => (_file, _error, done) => done(null),
       ),
     plan: rebootAfterFailedSync(persistence),
     rules: RULES,
@@ -163,8 +163,7 @@ testMutationsWith(() => {
           'truncate',
           () =>
             function (this: AofDirectory, path, sizeBytes, done) {
-              const cut = Reflect.get(this, 'truncateFile') as AofDirectory['truncate'];
-              this.watermark.remove(() => cut.call(this, path, sizeBytes, done));
+              this.watermark.remove(() => this['truncateFile'](path, sizeBytes, done));
             },
         ),
       ),

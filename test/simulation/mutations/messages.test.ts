@@ -144,7 +144,7 @@ testMutations([
         (original) =>
           function (this: ProxySubscribers, client, backlog) {
             original.call(this, client, backlog);
-            Object.defineProperty(client, 'plainReplyBytes', {
+            Object.defineProperty(client, 'plainReplyBytes' satisfies keyof typeof client, {
               get: () => client.reply.pendingBytes,
               set: () => undefined,
               configurable: true,

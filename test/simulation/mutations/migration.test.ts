@@ -2,7 +2,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { Propagation } from '../../../src/engine/server/dispatch/propagation.js';
 import { MigrationTarget } from '../../../src/instance/migration/migration-target.js';
-import type { MigrationContext } from '../../../src/operations/migration/context.js';
 import { FullResyncGuard } from '../../../src/operations/migration/copying/full-resync-guard.js';
 import { ShardCopier } from '../../../src/operations/migration/copying/shard-copier.js';
 import { SourceIdentity } from '../../../src/operations/migration/source-identity.js';
@@ -20,7 +19,7 @@ import type { Layout } from '../migration/deployments.js';
 import type { Rule } from '../migration/invariants.js';
 import { cutoverAfterTargetFailover } from '../migration/migration-world.js';
 import { runMigration } from '../migration/random-migration.js';
-import { all, patch, type Patch } from './patch.js';
+import { all, overwrite, patch, type Patch } from './patch.js';
 
 const MUTATIONS: Record<string, () => Patch[]> = {
   'a migrating target accepts other writers': () => patch(MigrationTarget, 'refusal', () => () => null),
@@ -72,7 +71,9 @@ const ignoreMovedKeys = (): Patch[] =>
       (original) =>
         async function (this: MigrationSide) {
           const shards = await original.call(this);
-          return Object.assign(shards, { openSlot: null, states: shards.masters });
+          overwrite(shards, ({ openSlot }) => openSlot, null);
+          overwrite(shards, ({ states }) => states, shards.masters);
+          return shards;
         },
     ),
   );
@@ -103,11 +104,7 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
         'ofTarget',
         (original) =>
           async function (this: DataLossChecks, shards) {
-            const { context, state } = this as unknown as {
-              context: MigrationContext;
-              state: TargetMigrationState;
-            };
-            return (await context.source.keyCount(shards)) >= state.keyCount
+            return (await this['context'].source.keyCount(shards)) >= this['state'].keyCount
               ? null
               : await original.call(this, shards);
           },

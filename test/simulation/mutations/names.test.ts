@@ -11,7 +11,7 @@ import {
   sentinelScenario,
 } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
-import { all, patch, patchGetter, type Patch } from './patch.js';
+import { all, patchGetter, patchPrivate, type Patch } from './patch.js';
 
 const OUTAGE = at(500, 5000, { kind: 'look-ups', names: null, delayMs: 1, fails: true });
 
@@ -20,7 +20,11 @@ function connectionsBreak(name: string): Fault[] {
 }
 
 function forgetAddresses(): Patch[] {
-  return patch(DnsCache, 'lastResult' as never, () => (() => undefined) as never);
+  return patchPrivate(
+    DnsCache,
+    (self) => self['lastResult'],
+    () => () => undefined,
+  );
 }
 
 function dropAddress(original: (resolved: InstanceAddress | null) => void) {
@@ -35,7 +39,7 @@ testMutations([
     apply: () =>
       all(
         forgetAddresses(),
-        patch(TrackedAddress, 'onResolved' as never, dropAddress as never),
+        patchPrivate(TrackedAddress, (self) => self['onResolved'], dropAddress),
         patchGetter(MonitoredMaster, 'isOnlyUnresolved', () => false),
       ),
     plan: (seed) => {

@@ -5,7 +5,7 @@ import { toOffset } from '../../../src/replication/ids-and-offsets.js';
 import type { PlannedKnobs } from '../../simulator/plan/plan.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
-import { patch } from './patch.js';
+import { overwrite, patch } from './patch.js';
 
 const startingWith = (knobs: PlannedKnobs) => (seed: string) => ({
   ...servedScenario(seed, []),
@@ -22,7 +22,7 @@ testMutations([
         'record',
         (record) =>
           function (this: LatencyHistogram, milliseconds, count) {
-            if (this.count === 0) Object.assign(this, { counts: new Uint32Array(2048) });
+            if (this.count === 0) overwrite(this, (self) => self['counts'], new Uint32Array(2048));
             record.call(this, milliseconds, count);
           },
       ),

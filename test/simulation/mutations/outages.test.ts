@@ -8,7 +8,7 @@ import {
   shardMasterDiskHangs,
 } from '../../simulator/scenarios/operator-scenarios.js';
 import { simulate, testMutations, testMutationsWith } from './mutation.js';
-import { patch, type Patch } from './patch.js';
+import { patch, patchPrivate, type Patch } from './patch.js';
 
 const ignoreStalls = (): Patch[] => patch(FsyncStall, 'recordWaiting', () => () => undefined);
 
@@ -25,7 +25,12 @@ const withoutReinstatement: typeof simulate = async (plan) => {
 testMutationsWith(withoutReinstatement, [
   {
     name: 'a replica that sentinels pass over waits for an order although it has the longest history',
-    apply: () => patch(PassedOverCampaign, 'needsMaster' as never, (() => () => false) as never),
+    apply: () =>
+      patchPrivate(
+        PassedOverCampaign,
+        (self) => self['needsMaster'],
+        () => () => false,
+      ),
     plan: masterFollowsEmptyReplica,
     rules: ['availability'],
   },

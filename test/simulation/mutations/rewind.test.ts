@@ -11,7 +11,7 @@ import type { Plan } from '../../simulator/plan/plan.js';
 import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
 import { at, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations, testMutationsWith } from './mutation.js';
-import { all, patch, wrapGetter } from './patch.js';
+import { all, overwrite, patch, patchPrivate, wrapGetter } from './patch.js';
 import * as stories from './rewind-stories.js';
 
 /** The master is cut off, and executes a write that no later one covers. */
@@ -51,9 +51,9 @@ testMutationsWith<keyof typeof stories>(
     {
       name: 'the sessions of proxies do not go back with the data',
       apply: () =>
-        patch(
-          Sessions as unknown as { prototype: { dropDetached(): void } },
-          'dropDetached',
+        patchPrivate(
+          Sessions,
+          (self) => self['dropDetached'],
           () => () => undefined,
         ),
       plan: () => 'unconfirmedWriteInSession',
@@ -128,7 +128,11 @@ testMutationsWith<keyof typeof stories>(
             'run',
             (original) =>
               function (this: AofPositionSearch, done) {
-                Object.assign(Reflect.get(this, 'goal') as object, { endsAt: () => false });
+                overwrite(
+                  this['goal'],
+                  ({ endsAt }) => endsAt,
+                  () => false,
+                );
                 original.call(this, done);
               },
           ),

@@ -8,7 +8,7 @@ import { ALL_STEPS } from '../../simulator/run/slot-move.js';
 import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
 import { at, clusterScenario, MOVED_SLOT } from '../../simulator/scenarios/scenarios.js';
 import { testMutations, type Mutation } from './mutation.js';
-import { patch, patchGetter } from './patch.js';
+import { patch, patchPrivate, patchPrivateGetter } from './patch.js';
 
 const ORDER_RULES = ['program-order', 'true-replies'];
 
@@ -114,14 +114,23 @@ testMutations([
   {
     name: 'a node runs the commands of a proxy behind a redirected one',
     apply: () =>
-      patchGetter(ShardConnection, 'fenceCommand' as never, () => encodeCommand(['PING']) as never),
+      patchPrivateGetter(
+        ShardConnection,
+        (self) => self['fenceCommand'],
+        () => encodeCommand(['PING']),
+      ),
     plan: openSlot,
     timings: 4,
     rules: ORDER_RULES,
   },
   {
     name: 'a new link gets the commands behind a redirection that the former link has lost',
-    apply: () => patch(ShardConnection, 'withdraw' as never, () => (() => undefined) as never),
+    apply: () =>
+      patchPrivate(
+        ShardConnection,
+        (self) => self['withdraw'],
+        () => () => undefined,
+      ),
     plan: redirectionsLost,
     timings: 4,
     rules: ORDER_RULES,

@@ -11,7 +11,7 @@ import type { ServedPlan } from '../../simulator/plan/plan.js';
 import { at } from '../../simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
-import { all, patch } from './patch.js';
+import { all, overwrite, patch } from './patch.js';
 import { withProcedure } from './served-plans.js';
 
 function withChanges(seed: string, ...faults: Fault[]): ServedPlan {
@@ -47,7 +47,11 @@ testMutations([
         'tick',
         (original) =>
           function (this: ReplicaConfigQuery, isInformed) {
-            Object.assign(this, { onChanges: () => undefined });
+            overwrite(
+              this,
+              (self) => self['onChanges'],
+              () => undefined,
+            );
             original.call(this, isInformed);
           },
       ),

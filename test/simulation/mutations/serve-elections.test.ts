@@ -13,7 +13,7 @@ import type { ServedPlan } from '../../simulator/plan/plan.js';
 import { at } from '../../simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { simulate, testMutations, testMutationsWith } from './mutation.js';
-import { patch, patchGetter } from './patch.js';
+import { overwrite, patch, patchGetter, patchPrivate } from './patch.js';
 import { withProcedure } from './served-plans.js';
 import { withVotesOfMasters } from './votes-of-masters.js';
 
@@ -124,7 +124,7 @@ testMutations([
         (original) =>
           function (this: MasterAnnouncer, groupView) {
             original.call(this, groupView);
-            Object.assign(this.current, { epoch: 1 });
+            overwrite(this.current, ({ epoch }) => epoch, 1);
           },
       ),
     plan: (seed) => servedScenario(seed, [at(500, 2000, { kind: 'kill', target: 'node-1' })]),
@@ -144,7 +144,12 @@ testMutationsWith<ServedPlan>(
   [
     {
       name: 'replicas that reach their master ignore the reports of the voters',
-      apply: () => patch(FailureDetector, 'adoptMajorityReports' as never, (() => () => undefined) as never),
+      apply: () =>
+        patchPrivate(
+          FailureDetector,
+          (self) => self['adoptMajorityReports'],
+          () => () => undefined,
+        ),
       plan: masterForReplicasOnly,
       rules: ['majority-serves'],
     },

@@ -5,7 +5,6 @@ import { VOTER_POLICY } from '../../../src/failover/durable/policies/voter-polic
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
 import { MemberRemovalController } from '../../../src/member/controllers/member-removal-controller.js';
 import { GroupController } from '../../../src/member/controllers/group-controller.js';
-import type { ControllerContext } from '../../../src/member/controllers/controller.js';
 import { isAwaitedVoter } from '../../../src/member/decisions/member-removal.js';
 import { Peers } from '../../../src/member/peers/peers.js';
 import { MasterAnnouncer } from '../../../src/member/sentinel-port/master-announcer.js';
@@ -17,7 +16,7 @@ import {
   witnessChange,
 } from '../../simulator/scenarios/served-scenarios.js';
 import { simulate, testMutations } from './mutation.js';
-import { all, patch, wrapGetter, type Patch } from './patch.js';
+import { all, patch, patchPrivate, wrapGetter, type Patch } from './patch.js';
 import { withProcedure } from './served-plans.js';
 
 function twoLostDisks(seed: string): ServedPlan {
@@ -156,9 +155,9 @@ testMutations([
   {
     name: 'a copy gives up its vote as soon as it is started as the witness',
     apply: () =>
-      patch(
-        GroupController as unknown as { prototype: { reconcileFormerDataServer(): void } },
-        'reconcileFormerDataServer',
+      patchPrivate(
+        GroupController,
+        (self) => self['reconcileFormerDataServer'],
         () => () => undefined,
       ),
     plan: (seed) => witnessChange(seed, 'three'),
@@ -212,7 +211,7 @@ testMutations([
         'reconcile',
         (original) =>
           function (this: GroupController, local) {
-            const { memberDirectory } = (this as unknown as { context: ControllerContext }).context;
+            const { memberDirectory } = this['context'];
             const [first] = local.shard.servers
               .filter(({ hasData }) => !hasData)
               .map(({ name }) => name)

@@ -1,7 +1,6 @@
 /** Deliberate faults in the sessions that a master keeps for a proxy. */
 import type { Client } from '../../../src/engine/server/clients/client.js';
 import { MultiplexedProxyLinks } from '../../../src/engine/server/clients/multiplexed-proxy-links.js';
-import type { Server } from '../../../src/engine/server/server.js';
 import { SessionRecorder } from '../../../src/instance/sessions/session-recorder.js';
 import { Sessions } from '../../../src/instance/sessions/sessions.js';
 import { ProxySession } from '../../../src/proxy/sessions/proxy-session.js';
@@ -10,10 +9,8 @@ import type { Plan } from '../../simulator/plan/plan.js';
 import { PROXY } from '../../simulator/plan/server-names.js';
 import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
 import { at, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
-import type { Command } from '../../../src/engine/server/dispatch/command.js';
-import type { Session } from '../../../src/instance/sessions/session.js';
 import { testMutations } from './mutation.js';
-import { all, patch } from './patch.js';
+import { all, patch, patchPrivate } from './patch.js';
 
 function proxyPlan(seed: string, faults: readonly Fault[]): Plan {
   const plan = asDurable(sentinelScenario(seed, faults, { downAfterMs: 300 }), 1);
@@ -45,13 +42,6 @@ const COMMANDS_OVERTAKEN = [
   at(2000, 0, { kind: 'command', target: MASTER, args: ['PING'] }),
 ];
 
-interface RecorderInside {
-  readonly server: Server;
-  readonly session: Session;
-  readonly command: Command | undefined;
-  fullMarkDueAtMs: number;
-}
-
 testMutations([
   {
     name: 'the proxy keeps a client whose acknowledged writes the next master lacks',
@@ -82,7 +72,7 @@ testMutations([
               const older = [...client.server.clients.all()].filter(({ session }) => session !== null);
               for (const other of older) other.close = () => undefined;
               const outcome = original.call(this, client, token, received);
-              for (const other of older) Reflect.deleteProperty(other, 'close');
+              for (const other of older) delete (other as Partial<typeof other>).close;
               return outcome;
             },
         ),
@@ -93,16 +83,16 @@ testMutations([
   {
     name: 'a mark leaves out the replies of earlier reads',
     apply: () =>
-      patch(
+      patchPrivate(
         SessionRecorder,
-        'record' as never,
-        ((original: (isWrite: boolean) => void) =>
-          function (this: RecorderInside, isWrite: boolean): void {
-            const { replies } = this.session;
-            if (this.command?.isReadOnly === true) replies.append = () => replies.appendMissing();
+        (self) => self['record'],
+        (original) =>
+          function (this: SessionRecorder, isWrite): void {
+            const { replies } = this['session'];
+            if (this['command']?.isReadOnly === true) replies.append = () => replies.appendMissing();
             original.call(this, isWrite);
-            Reflect.deleteProperty(replies, 'append');
-          }) as never,
+            delete (replies as Partial<typeof replies>).append;
+          },
       ),
     plan: (seed) => proxyPlan(seed, REPLIES_LOST),
     rules: ['program-order', 'true-replies', 'proxy-errors'],
@@ -115,11 +105,10 @@ testMutations([
         'addMark',
         (original) =>
           function (this: SessionRecorder): boolean {
-            const inside = this as unknown as RecorderInside;
-            const { server } = inside;
+            const server = this['server'];
             server.platform.timers.after(200, () => {
               // A shared mark would wait for the next unit.
-              inside.fullMarkDueAtMs = 0;
+              this['fullMarkDueAtMs'] = 0;
               if (server.role === 'master' && original.call(this)) server.dispatcher.endUnit();
               server.scheduleTurnEnd();
             });

@@ -15,7 +15,7 @@ import { SlotOwnership } from '../../../src/cluster/slot-ownership.js';
 import { applyClaims } from '../../../src/cluster/rules/slot-claims.js';
 import { NO_EPOCH } from '../../../src/failover/epoch.js';
 import { testMutations, type Mutation } from './mutation.js';
-import { all, patch, type Patch } from './patch.js';
+import { all, patch, patchPrivate, type Patch } from './patch.js';
 
 const NOTHING = (): void => undefined;
 
@@ -136,7 +136,12 @@ testMutations([
   },
   {
     name: 'a master that has lost all but its nodes.conf ignores its successor',
-    apply: () => patch(ShardRole, 'isReplacedBy' as never, () => (() => false) as never),
+    apply: () =>
+      patchPrivate(
+        ShardRole,
+        (self) => self['isReplacedBy'],
+        () => () => false,
+      ),
     plan: planOf([at(500, 3400, { kind: 'replacement', target: 'm1' })]),
     rules: ['liveness'],
   },

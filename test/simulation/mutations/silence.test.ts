@@ -9,7 +9,7 @@ import type { PlannedMembers, ServedPlan } from '../../simulator/plan/plan.js';
 import { at } from '../../simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { testMutations } from './mutation.js';
-import { patch, patchGetter } from './patch.js';
+import { patch, patchGetter, patchPrivate } from './patch.js';
 
 function planWith(fault: FaultDetail, members?: Partial<PlannedMembers>): (seed: string) => ServedPlan {
   return (seed) => ({
@@ -46,7 +46,12 @@ testMutations([
   },
   {
     name: 'a machine sends no heartbeat while its server is busy',
-    apply: () => patch(MachineHeartbeat, 'beat' as never, (() => () => undefined) as never),
+    apply: () =>
+      patchPrivate(
+        MachineHeartbeat,
+        (self) => self['beat'],
+        () => () => undefined,
+      ),
     plan: planWith({ kind: 'part-pause', target: 'node-1', part: 'server' }),
     timings: 3,
     rules: ['working-master'],
@@ -55,7 +60,7 @@ testMutations([
     name: "a witness takes the replica's word that the master's machine is silent",
     apply: () =>
       patchGetter(Witness, 'master', function (this: Witness) {
-        return this.silentMember as never;
+        return this.silentMember ?? undefined;
       }),
     plan: planWith({ kind: 'partition', left: ['node-1'], right: ['node-2'] }, { shape: 'witness' }),
     rules: ['working-master'],

@@ -21,7 +21,7 @@ import {
   ATOMIC_MOVE,
 } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
-import { patch } from './patch.js';
+import { patch, patchPrivate } from './patch.js';
 
 testMutations([
   {
@@ -83,7 +83,12 @@ testMutations([
   },
   {
     name: 'a node takes whole slots with an epoch that outbids its own grant of others',
-    apply: () => patch(SlotImports, 'wouldTakeBack' as never, () => (() => false) as never),
+    apply: () =>
+      patchPrivate(
+        SlotImports,
+        (self) => self['wouldTakeBack'],
+        () => () => false,
+      ),
     plan: (seed) =>
       clusterScenario(seed, [
         // The slow link makes the two grants overlap.

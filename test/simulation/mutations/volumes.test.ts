@@ -14,7 +14,7 @@ import {
   type VolumeStep,
 } from '../../simulator/serve/operator/volume-operator.js';
 import { testMutationsWith } from './mutation.js';
-import { patch, patchGetter, wrapGetter } from './patch.js';
+import { overwrite, patch, patchGetter, wrapGetter } from './patch.js';
 
 const planOf =
   (step: VolumeStep, hasBackup = false) =>
@@ -36,7 +36,7 @@ testMutationsWith(runVolumePlan, [
         'start',
         (original) =>
           function (this: SidecarProxy) {
-            Object.assign(this['settings'], { isEphemeral: true });
+            overwrite(this['settings'], ({ isEphemeral }) => isEphemeral, true);
             original.call(this);
           },
       ),

@@ -18,7 +18,7 @@ import { Output } from '../../../../src/proxy/framing/output.js';
 import { Proxy } from '../../../../src/proxy/proxy.js';
 import { Backlog } from '../../../../src/replication/backlog.js';
 import { StreamApplier } from '../../../../src/replication/replica/stream-applier.js';
-import { all, patch, patchGetter, type Patch } from '../../../simulation/mutations/patch.js';
+import { all, patch, patchPrivateGetter, type Patch } from '../../../simulation/mutations/patch.js';
 import {
   MASTER_NAME,
   SENTINEL_PORT,
@@ -293,7 +293,11 @@ function withoutHold(owner: { readonly prototype: object }, method: string): Pat
 
 const MUTATIONS: Record<string, () => Patch[]> = {
   'a value is changed in place while others hold it': () =>
-    patchGetter(LargeByteValue, 'isHeldByOthers' as never, () => false as never),
+    patchPrivateGetter(
+      LargeByteValue,
+      (self) => self['isHeldByOthers'],
+      () => false,
+    ),
   'a reply is released before it is sent': () =>
     patch(
       OutputBuffer,
