@@ -16,6 +16,7 @@ import { Loading } from './loading.js';
 import type { SnapshotFacts } from './loading/keyspace-loader.js';
 import { decodeFunctionsPayload, DumpEncoder, encodeFunctionsPayload } from './rdb/dump-payload.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';
+import { RescuedFiles } from './rescued-files/rescued-files.js';
 import { Saving } from './saving.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import { Snapshots } from './snapshots.js';
@@ -30,6 +31,7 @@ export class Persistence {
   readonly locks: FileLocks;
   readonly datasetLoss: DiscardedDatasetState;
   readonly replicaSnapshots: ReplicaSnapshots;
+  readonly rescuedFiles: RescuedFiles;
   /** False after DEBUG SET-SKIP-CHECKSUM-VALIDATION: RESTORE then accepts payloads with a wrong checksum. */
   verifiesChecksums = true;
 
@@ -38,6 +40,7 @@ export class Persistence {
     this.loading = new Loading(server);
     this.temporaries = new TemporaryFiles(server);
     this.locks = new FileLocks(server);
+    this.rescuedFiles = new RescuedFiles(server, this);
     // The AOF is created before Saving, so that a shutdown makes the AOF durable before it takes a last snapshot.
     this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries, this.locks);
     this.saving = new Saving(server, this.snapshots, this.temporaries, this.locks);

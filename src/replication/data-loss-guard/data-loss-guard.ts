@@ -18,8 +18,8 @@ import { DatasetHistory } from './dataset-history.js';
 import { FailoverWait, type FailoverProspect } from './failover-wait.js';
 import { historyOf, type SharedPoint } from '../dataset/histories.js';
 import { formatReportQuery, type MasterReport } from './master-dataset-report.js';
-import { DiscardedDataFiles, type SaveReason } from './discarded-data-files.js';
-import type { TailSource } from './backlog-tail-export.js';
+import type { RescuedFiles, SaveReason } from '../../engine/persistence/rescued-files/rescued-files.js';
+import type { TailSource } from '../../engine/persistence/rescued-files/backlog-tail-export.js';
 import { judgeResync, type Assignment, type ResyncVerdict } from './resync-safety-verdict.js';
 
 /** The backoff after a failed save, and after a refusal that has cost the master a snapshot. */
@@ -63,7 +63,7 @@ export class DataLossGuard {
   /** This server has been a replica since its start, and is a master now. */
   isPromoted = false;
 
-  private readonly rescueFiles: DiscardedDataFiles;
+  private readonly rescueFiles: RescuedFiles;
   private readonly wait: FailoverWait;
   private isSaving = false;
   /** This server was promoted during the save, so the file may lack writes. */
@@ -95,7 +95,7 @@ export class DataLossGuard {
   constructor(private readonly context: DataLossGuardContext) {
     const { server, persistence, history, announcement } = context;
     this.dataset = new DatasetHistory(server, persistence, history, () => this.isUnmanaged);
-    this.rescueFiles = new DiscardedDataFiles(server, persistence);
+    this.rescueFiles = persistence.rescuedFiles;
     this.wait = new FailoverWait(server, announcement);
     server.closeListeners.push(() => this.retryTimer?.cancel());
     server.config.follow(['data-loss-guards', 'min-replicas-to-acknowledge'], () => {
@@ -173,7 +173,7 @@ export class DataLossGuard {
     if (unloaded !== null) return coverageOf(unloaded, source) === 'covered';
     if (this.isUnmanaged) return this.allowsUnmanagedReplacement(source);
     const coverage = coverageOf({ ...persistence.snapshots.streamPosition(), term: history.term }, source);
-    return coverage === 'covered' || this.secureMember(coverage);
+    return coverage === 'covered' || this.secureMember(coverage === 'doubtful' ? 'lost' : coverage);
   }
 
   /**
@@ -182,7 +182,7 @@ export class DataLossGuard {
    */
   allowsLeaving(isFollowing: boolean): boolean {
     if (isFollowing) this.securedAtChange = this.context.server.keyspace.dirty;
-    return this.secureMember('doubtful');
+    return this.secureMember('lost');
   }
 
   /** This cluster node moves to another shard, and the master that it leaves is alive. */
@@ -344,7 +344,7 @@ export class DataLossGuard {
     const verdict = this.judge(report);
     if (verdict.kind === 'covered') return true;
     if (verdict.kind === 'lost' || (this.hasRefused && this.assignment === 'operator'))
-      return this.secure('doubtful', null);
+      return this.secure('lost', null);
     return this.secure(verdict.kind, verdict.kind === 'diverged' ? verdict.shared : null);
   }
 
@@ -360,7 +360,7 @@ export class DataLossGuard {
     const tail = shared === null ? null : this.tailAfter(shared);
     if (shared === null || tail === null) saveSnapshot();
     else
-      this.rescueFiles.saveTail(tail, shared.offset, (error) => {
+      this.rescueFiles.saveTail('diverged', tail, shared.offset, (error) => {
         if (error === null) return this.onSaved(shared.offset, null);
         this.context.server.log.notice(`Saving all data, because the last writes cannot be copied: ${error}`);
         saveSnapshot();

@@ -12,7 +12,7 @@ import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
 import { forksOf, toOffset, type PreviousHistory } from '../ids-and-offsets.js';
 import { formatHistories, historyOf, parseHistories, type SharedPoint } from '../dataset/histories.js';
-import { kindOfCommand } from './replicated-command-kinds.js';
+import { kindOfCommand } from '../../engine/persistence/rescued-files/replicated-command-kinds.js';
 import type { Tail } from './resync-safety-verdict.js';
 
 export class DatasetHistory {

@@ -4,15 +4,11 @@
  * Most failovers under load leave unacknowledged writes, so those files have a bounded retention. A file with acknowledged writes is the
  * result of an incident, and stays until the operator deletes it.
  */
-import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
+import { removeOldTails } from '../../engine/persistence/rescued-files/rescued-files.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { AofTail } from '../../engine/persistence/aof/aof-tail.js';
 import type { Server } from '../../engine/server/server.js';
 import type { RewindPoints, PositionMark } from '../../failover/durable/rewind-points.js';
-
-const MAX_REWOUND_FILES = 10;
-const MAX_REWOUND_BYTES = 256 * 1024 * 1024;
-const ROUTINE_FILE = /^rewound-writes-(\d+)-\d+\.aof$/;
 
 export interface DroppedWrites {
   readonly tail: AofTail;
@@ -41,30 +37,7 @@ export function saveRewoundWrites(
     const cause = loss ?? 'The rewind drops writes that are not known to be acknowledged.';
     const fate = errorText === null ? `They are kept in ${path}.` : `They cannot be kept in ${errorText}.`;
     server.log.warning(`${cause} ${fate}`);
-    if (errorText === null) removeOldFiles(server, directory.inDataDirectory(''), name);
+    if (errorText === null) removeOldTails(server, directory.inDataDirectory(''), name);
     done(loss === null ? null : errorText);
   });
-}
-
-/** Outside a durable group there are no terms, so the files are numbered. */
-export function nextRewoundWritesName(names: readonly string[], offset: number): string {
-  const last = names.reduce((max, name) => Math.max(max, Number(ROUTINE_FILE.exec(name)?.[1] ?? 0)), 0);
-  return `rewound-writes-${last + 1}-${offset}.aof`;
-}
-
-export function removeOldFiles({ platform: { disk }, log }: Server, directory: string, newest: string): void {
-  const ageRank = (name: string): number =>
-    name === newest ? -Infinity : -Number(ROUTINE_FILE.exec(name)?.[1]);
-  try {
-    const names = disk.listDirectorySync(directory).filter((name) => ROUTINE_FILE.test(name));
-    let totalBytes = 0;
-    for (const [index, name] of names.sort((a, b) => ageRank(a) - ageRank(b)).entries()) {
-      totalBytes += disk.statusSync(directory + name)?.sizeBytes ?? 0;
-      if (index > 0 && (index >= MAX_REWOUND_FILES || totalBytes > MAX_REWOUND_BYTES))
-        disk.unlinkSync(directory + name);
-    }
-  } catch (error) {
-    if (!isSystemError(error)) throw error;
-    log.warning(`Cannot remove old rewound-writes files: ${systemErrorText(error)}`);
-  }
 }

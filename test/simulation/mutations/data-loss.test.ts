@@ -2,7 +2,7 @@
 import { ReplicaMigration } from '../../../src/cluster/replica-migration.js';
 import { DataLossGuard } from '../../../src/replication/data-loss-guard/data-loss-guard.js';
 import type { MasterReport } from '../../../src/replication/data-loss-guard/master-dataset-report.js';
-import { DiscardedDataFiles } from '../../../src/replication/data-loss-guard/discarded-data-files.js';
+import { RescuedFiles } from '../../../src/engine/persistence/rescued-files/rescued-files.js';
 import type { ResyncVerdict } from '../../../src/replication/data-loss-guard/resync-safety-verdict.js';
 import { FailoverRunner } from '../../../src/sentinel/failover/failover-runner.js';
 import { DatasetHistoryChecks } from '../../../src/sentinel/history/dataset-history-checks.js';
@@ -107,13 +107,13 @@ testMutations([
   },
   {
     name: 'a former master does not save the writes that the failover discards',
-    apply: () => patch(DiscardedDataFiles, 'saveTail', () => (_source, _offset, done) => done(null)),
+    apply: () => patch(RescuedFiles, 'saveTail', () => (_reason, _source, _offset, done) => done(null)),
     plan: isolatedMasterScenario,
     rules: ['kept-writes'],
   },
   {
     name: 'a replica without sentinels follows an empty master, and does not save its data',
-    apply: () => patch(DiscardedDataFiles, 'saveSnapshot', () => (_doubt, done) => done(null)),
+    apply: () => patch(RescuedFiles, 'saveSnapshot', () => (_doubt, done) => done(null)),
     plan: (seed) => replicationScenario(seed, [at(2000, 100, { kind: 'replacement', target: 'server-1' })]),
     rules: ['kept-writes'],
   },

@@ -1,13 +1,12 @@
 /** Copies the writes at the end of this server's stream into a file that a client can send to a server. */
 import { dirname } from 'node:path';
-import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import { encodeCommands } from '../../base/resp/command-writer.js';
-import { Decoded, RequestDecoder } from '../../base/resp/request-decoder.js';
-import { Request } from '../../base/resp/request.js';
-import { MAX_STRING_BYTES } from '../../base/resp/string-limits.js';
-import type { TemporaryFile, TemporaryFiles } from '../../engine/persistence/temporary-files.js';
-import type { Server } from '../../engine/server/server.js';
-import type { StreamCursor } from '../backlog.js';
+import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import { encodeCommands } from '../../../base/resp/command-writer.js';
+import { Decoded, RequestDecoder } from '../../../base/resp/request-decoder.js';
+import { Request } from '../../../base/resp/request.js';
+import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
+import type { TemporaryFile, TemporaryFiles } from '../temporary-files.js';
+import type { Server } from '../../server/server.js';
 import { kindOfCommand } from './replicated-command-kinds.js';
 
 /** The bytes that are copied in one turn. Clients wait for each slice. */
@@ -17,7 +16,13 @@ export interface TailSource {
   readonly sizeBytes: number;
   /** The database that the stream has selected at its end. */
   readonly lastDatabase: number;
-  readonly open: (onReadable: () => void, onFailed: (problem: string) => void) => StreamCursor;
+  readonly open: (onReadable: () => void, onFailed: (problem: string) => void) => TailCursor;
+}
+
+interface TailCursor {
+  /** Null until `onReadable` is called. */
+  read(maxBytes: number): Buffer | null;
+  close(): void;
 }
 
 /** No file is created if the tail has no writes. */
@@ -26,7 +31,7 @@ export type TailResult = { readonly writeCount: number } | { readonly problem: s
 export class BacklogTailExport {
   private readonly decoder = new RequestDecoder();
   private readonly request = new Request();
-  private readonly cursor: StreamCursor;
+  private readonly cursor: TailCursor;
   private file: TemporaryFile | null = null;
   private output: Buffer[];
   private leftBytes: number;

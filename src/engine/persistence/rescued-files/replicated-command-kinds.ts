@@ -1,5 +1,5 @@
 /** Distinguishes the writes in a replication stream from its other commands. Pure. */
-import type { Request } from '../../base/resp/request.js';
+import type { Request } from '../../../base/resp/request.js';
 
 const WITHOUT_DATA = ['ping', 'replconf', 'publish', 'spublish'];
 

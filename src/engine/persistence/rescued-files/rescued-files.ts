@@ -1,30 +1,32 @@
 /** Writes the files in which a server keeps data that it is about to discard, and limits their number. */
-import type { Timer } from '../../base/platform/platform.js';
-import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import type { Persistence } from '../../engine/persistence/persistence.js';
-import { SnapshotFile } from '../../engine/persistence/snapshot/snapshot-file.js';
-import type { SnapshotWalk } from '../../engine/persistence/snapshot/snapshot-walk.js';
-import type { Server } from '../../engine/server/server.js';
-import { nextRewoundWritesName, removeOldFiles as removeOldTails } from '../rewind/rewound-writes.js';
+import type { Timer } from '../../../base/platform/platform.js';
+import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import type { Persistence } from '../persistence.js';
+import { SnapshotFile } from '../snapshot/snapshot-file.js';
+import type { SnapshotWalk } from '../snapshot/snapshot-walk.js';
+import type { Server } from '../../server/server.js';
 import { BacklogTailExport, type TailSource } from './backlog-tail-export.js';
 
 /**
- * Why data are saved before they are discarded. `doubtful`: an incident. `diverged`: a failover has left writes behind. `unknown`: no
+ * Why data are saved before they are discarded. `lost`: an incident. `diverged`: a failover has left writes behind. `unknown`: no
  * evidence either way.
  */
-export type SaveReason = 'doubtful' | 'diverged' | 'unknown';
+export type SaveReason = 'lost' | 'diverged' | 'unknown';
 
 /** Each kind has its own limit, so that routine files never displace those of an incident. */
 const FILES: Readonly<Record<SaveReason, { readonly prefix: string; readonly maxCount: number }>> = {
-  doubtful: { prefix: 'lost-data', maxCount: 3 },
+  lost: { prefix: 'lost-data', maxCount: 3 },
   diverged: { prefix: 'rewound-data', maxCount: 2 },
   unknown: { prefix: 'replaced-data', maxCount: 1 },
 };
 const BUSY_RETRY_MS = 100;
+const MAX_REWOUND_FILES = 10;
+const MAX_REWOUND_BYTES = 256 * 1024 * 1024;
+const ROUTINE_FILE = /^rewound-writes-(\d+)-\d+\.aof$/;
 
 type Done = (problem: string | null) => void;
 
-export class DiscardedDataFiles {
+export class RescuedFiles {
   private timer: Timer | null = null;
   private tailCopy: BacklogTailExport | null = null;
 
@@ -39,9 +41,10 @@ export class DiscardedDataFiles {
   }
 
   /** @param offset the last offset before the writes to save */
-  saveTail(source: TailSource, offset: number, done: Done): void {
+  saveTail(reason: 'lost' | 'diverged', source: TailSource, offset: number, done: Done): void {
     const { server, persistence, directory } = this;
-    const name = nextRewoundWritesName(this.fileNames, offset);
+    const routineName = nextRewoundWritesName(this.fileNames, offset);
+    const name = reason === 'lost' ? `lost-writes-${server.nowMs}-${offset}.aof` : routineName;
     this.tailCopy = new BacklogTailExport(
       server,
       persistence.temporaries,
@@ -167,5 +170,28 @@ export class DiscardedDataFiles {
 
   private get directory(): string {
     return this.persistence.aof.directory.inDataDirectory('');
+  }
+}
+
+/** Outside a durable group there are no terms, so the files are numbered. */
+export function nextRewoundWritesName(names: readonly string[], offset: number): string {
+  const last = names.reduce((max, name) => Math.max(max, Number(ROUTINE_FILE.exec(name)?.[1] ?? 0)), 0);
+  return `rewound-writes-${last + 1}-${offset}.aof`;
+}
+
+export function removeOldTails({ platform: { disk }, log }: Server, directory: string, newest: string): void {
+  const ageRank = (name: string): number =>
+    name === newest ? -Infinity : -Number(ROUTINE_FILE.exec(name)?.[1]);
+  try {
+    const names = disk.listDirectorySync(directory).filter((name) => ROUTINE_FILE.test(name));
+    let totalBytes = 0;
+    for (const [index, name] of names.sort((a, b) => ageRank(a) - ageRank(b)).entries()) {
+      totalBytes += disk.statusSync(directory + name)?.sizeBytes ?? 0;
+      if (index > 0 && (index >= MAX_REWOUND_FILES || totalBytes > MAX_REWOUND_BYTES))
+        disk.unlinkSync(directory + name);
+    }
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    log.warning(`Cannot remove old rewound-writes files: ${systemErrorText(error)}`);
   }
 }
