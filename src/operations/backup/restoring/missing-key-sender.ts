@@ -31,7 +31,7 @@ export class MissingKeySender extends KeySender {
   private readonly stagingKeys = new Map<number, string>();
   private stagingCount = 0;
 
-  /** @param skipped keys that are known to exist, and whose staging copies would take much memory */
+  /** @param skipped keys of database 0 that are known to exist, and whose staging copies would take much memory */
   constructor(
     masters: TargetMasters,
     conversion: ValueConversion,
@@ -49,7 +49,7 @@ export class MissingKeySender extends KeySender {
 
   protected override send(pipeline: Pipeline, slot: number, entry: RawEntry): void {
     const { key, expiresAtMs } = entry;
-    if (this.skipped.size > 0 && this.skipped.has(entry.keyText)) {
+    if (this.skipped.size > 0 && entry.database === 0 && this.skipped.has(entry.keyText)) {
       this.keptKeys++;
     } else if (isLongString(entry, this.maxArgumentBytes)) {
       this.sendLongString(pipeline, entry, 'NX');

@@ -1,5 +1,5 @@
 /**
- * Restores the keys of some slots into a cluster that keeps serving. Only the masters of these slots get commands.
+ * Restores the keys of some slots into a cluster that keeps serving, or into a single master as the owner of all slots. Only the masters of these slots get commands.
  *
  * It overwrites no key, so it needs no marker key: a repetition adds what is still missing.
  */
@@ -13,7 +13,6 @@ import { findMasters } from '../taking/source-masters.js';
 import { storedRanges } from '../slot-owners.js';
 import { RestoreRetries, closing } from './restore-retries.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
-import { unfit } from './errors.js';
 import { lossToRepair, lostSlots } from './data-loss-check.js';
 import {
   TargetMasters,
@@ -80,8 +79,6 @@ export class SlotRestore {
   }
 
   async run(): Promise<RestoreResult> {
-    if (this.target.mode !== 'cluster')
-      unfit('--slots needs a sharded group or a cluster, and the target is neither');
     return await closing(await findMasters(this.platform, this.target), (finder) =>
       this.checkAndWrite(finder),
     );
@@ -92,7 +89,14 @@ export class SlotRestore {
     const needs = await closing(await TargetMasters.open(finder, this.target), async (masters) => {
       const versions = await acceptedVersions(masters);
       const { payloadBytes, argumentBytes } = await sizeLimitsOf(masters);
-      return new TargetRequirements(versions, true, selection.nowMs, undefined, payloadBytes, argumentBytes);
+      return new TargetRequirements(
+        versions,
+        masters.isCluster,
+        selection.nowMs,
+        undefined,
+        payloadBytes,
+        argumentBytes,
+      );
     });
     const dataset = await this.openDataset();
     const { contents } = needs;
@@ -182,28 +186,36 @@ export class SlotRestore {
     const tallies = new Map(
       masters.all.map(({ link }) => [
         link,
-        { waiting: [] as { key: string; sizeBytes: number }[], allBytes: 0, missingBytes: 0 },
+        {
+          waiting: [] as { key: string; database: number; sizeBytes: number }[],
+          allBytes: 0,
+          missingBytes: 0,
+        },
       ]),
     );
     const request = async ({ link }: Master): Promise<void> => {
       const tally = tallies.get(link)!;
       const entries = tally.waiting.splice(0);
-      const replies = await link.requestAll([...entries.map(({ key }) => ['EXISTS', key]), ['PING']]);
-      for (const [at, { key, sizeBytes }] of entries.entries()) {
-        if (replies[at].type === 'error') throw link.refusal(textOf(replies[at]), 'EXISTS');
-        const exists = textOf(replies[at]) === '1';
-        tally.allBytes += sizeBytes;
-        if (exists) overlap.keys++;
-        else tally.missingBytes += sizeBytes;
-        if (exists && sizeBytes >= MIN_SKIPPED_BYTES) overlap.largeKeys.add(key);
+      for (const [database, keys] of Map.groupBy(entries, (entry) => entry.database)) {
+        if (database > 0) await link.call('SELECT', String(database));
+        const replies = await link.requestAll([...keys.map(({ key }) => ['EXISTS', key]), ['PING']]);
+        if (database > 0) await link.call('SELECT', '0');
+        for (const [at, { key, sizeBytes }] of keys.entries()) {
+          if (replies[at].type === 'error') throw link.refusal(textOf(replies[at]), 'EXISTS');
+          const exists = textOf(replies[at]) === '1';
+          tally.allBytes += sizeBytes;
+          if (exists) overlap.keys++;
+          else tally.missingBytes += sizeBytes;
+          if (exists && database === 0 && sizeBytes >= MIN_SKIPPED_BYTES) overlap.largeKeys.add(key);
+        }
       }
       overlap.missingShares.set(link, tally.missingBytes / Math.max(1, tally.allBytes));
     };
     await walk(asChecked(dataset), this.selection, {
-      onEntry: ({ keyText: key, start, end, stringBytes }) =>
+      onEntry: ({ keyText: key, database, start, end, stringBytes }) =>
         tallies
           .get(masters.linkOf(key))
-          ?.waiting.push({ key, sizeBytes: Math.max(end - start, stringBytes) }),
+          ?.waiting.push({ key, database, sizeBytes: Math.max(end - start, stringBytes) }),
       afterChunk: () => masters.each(request),
     });
     return overlap;
