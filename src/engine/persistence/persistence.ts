@@ -42,11 +42,17 @@ export class Persistence {
     this.locks = new FileLocks(server);
     this.rescuedFiles = new RescuedFiles(server, this);
     // The AOF is created before Saving, so that a shutdown makes the AOF durable before it takes a last snapshot.
-    this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries, this.locks);
-    this.saving = new Saving(server, this.snapshots, this.temporaries, this.locks);
+    this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries, this.locks, this.rescuedFiles);
+    this.saving = new Saving(server, this.snapshots, this.temporaries, this.locks, this.rescuedFiles);
     this.datasetLoss = new DiscardedDatasetState(server, () => this.saving.path);
     this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
-    followFreeSpace(server, () => this.aof.path);
+    const status = server.persistenceStatus;
+    followFreeSpace(
+      server,
+      () => this.aof.path,
+      () => status.aofEnabled,
+      (bytes) => (status.aofDiskFreeBytes = bytes),
+    );
     server.payloadOf = (value) =>
       new DumpEncoder({ compression: false }).complete(value, server.config.values['rdb-dialect']);
     server.functionPayloads = {

@@ -15,6 +15,7 @@ import { SnapshotFile, SynchronousSnapshotFile, type SnapshotTarget } from './sn
 import type { SnapshotWalk } from './snapshot/snapshot-walk.js';
 import { UnwritableData, type SnapshotFormat } from './snapshot/rdb-version-choice.js';
 import type { FileLocks } from './file-locks.js';
+import type { RescuedFiles } from './rescued-files/rescued-files.js';
 import type { TemporaryFile, TemporaryFiles } from './temporary-files.js';
 
 const MISCONF =
@@ -57,6 +58,7 @@ export class Saving {
     private readonly snapshots: Snapshots,
     private readonly temporaries: TemporaryFiles,
     private readonly locks: FileLocks,
+    private readonly rescuedFiles: RescuedFiles,
   ) {
     server.persistenceStatus.lastSaveAtMs = server.nowMs;
     this.lastSuccessAtMs = server.steadyClock.nowMs();
@@ -101,6 +103,7 @@ export class Saving {
       const walk = snapshots.begin(file, version);
       walk.runToEnd((ms) => processes.blockingSleep(ms));
     }
+    if (this.rescuedFiles.releaseAfter(file.error)) return this.save(position);
     server.persistenceStatus.saves++;
     if (file.error !== null) {
       server.log.warning(`Failed to save the DB: ${file.error.message}`);
@@ -184,7 +187,9 @@ export class Saving {
       this.saved(running.dirtyAtStart);
     } else {
       log.warning(`Background saving error: ${error.message}`);
-      status.lastBackgroundSaveOk = false;
+      // Writes are not refused for space that a routine file had taken.
+      if (this.rescuedFiles.releaseAfter(error)) this.schedule();
+      else status.lastBackgroundSaveOk = false;
       if (this.refusesWrites) server.gates.add(this.misconfigured);
     }
     running.listener(error);

@@ -72,6 +72,10 @@ export class TemporaryFiles {
     return KINDS.map((kind) => this.prefixOf(kind));
   }
 
+  get exist(): boolean {
+    return this.existing.size > 0;
+  }
+
   create(kind: TemporaryKind): TemporaryFile {
     const { platform, runId, log } = this.server;
     const unique = `${runId.slice(0, UNIQUE_DIGITS)}${(++this.count).toString(16)}`;

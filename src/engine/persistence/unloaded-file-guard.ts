@@ -7,7 +7,6 @@ import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import type { Server } from '../server/server.js';
 import type { AofDirectory } from './aof/aof-directory.js';
 
-const MAX_KEPT = 3;
 const MARKER_TEXT =
   'The server has run without its AOF, so the snapshot may have writes that the AOF lacks.\n';
 const LOG_FILE = /^\.(?:\d+\.(?:base\.(?:rdb|aof)|incr\.aof|failed-sync-\d+)|journal-[ab])$/;
@@ -76,8 +75,10 @@ export class UnloadedFileGuard {
   setAsideSnapshot(): void {
     if (this.isGuarded && this.isFile(this.markerPath) && this.hasSnapshot) {
       const name = textFromBytes(this.server.config.values.dbfilename);
-      const path = this.nextPath(this.directory.inDataDirectory(''), `${name}.unloaded-`);
-      this.server.platform.disk.renameSync(this.snapshotPath, path);
+      const { snapshotPath } = this;
+      const path = this.directory.rescuedFiles.setAside(snapshotPath, (to) =>
+        this.server.platform.disk.renameSync(snapshotPath, to),
+      );
       this.server.log.warning(
         `This server has run without its AOF, so ${name} may have writes that the AOF lacks. The AOF is loaded, and the snapshot is kept in ${path}.`,
       );
@@ -90,12 +91,12 @@ export class UnloadedFileGuard {
     if (!this.isGuarded) return;
     const { directory, server } = this;
     const { disk } = server.platform;
-    const baseName = textFromBytes(directory.baseName);
     const names = this.aofFiles;
     if (names.length === 0) return;
-    const path = this.nextPath(`${directory.path}/`, `${baseName}.unloaded-`);
-    disk.makeDirectorySync(path);
-    for (const name of names) disk.renameSync(`${directory.path}/${name}`, `${path}/${name}`);
+    const path = directory.rescuedFiles.setAside(directory.pathOf(directory.baseName), (to) => {
+      disk.makeDirectorySync(to);
+      for (const name of names) disk.renameSync(`${directory.path}/${name}`, `${to}/${name}`);
+    });
     server.log.warning(
       `The earlier AOF was not loaded, and may have writes that this server lacks. It is kept in ${path}.`,
     );
@@ -112,23 +113,6 @@ export class UnloadedFileGuard {
       name === baseName || (name.startsWith(baseName) && LOG_FILE.test(name.slice(baseName.length)));
     const first = [`${baseName}.watermark`, `${baseName}.manifest`];
     return [...first.filter((name) => present.includes(name)), ...present.filter(isPart)];
-  }
-
-  /** Returns the path for one more file that is set aside, and makes room for it. @param parent ends with a slash */
-  private nextPath(parent: string, prefix: string): string {
-    const { platform, log } = this.server;
-    const numbers = platform.disk
-      .listDirectorySync(parent)
-      .filter((name) => name.startsWith(prefix) && /^[1-9]\d{0,8}$/.test(name.slice(prefix.length)))
-      .map((name) => Number(name.slice(prefix.length)))
-      .sort((a, b) => b - a);
-    for (const number of numbers.slice(MAX_KEPT - 1)) {
-      const path = `${parent}${prefix}${number}`;
-      log.warning(`Deleting ${path}, because the limit for such files is ${MAX_KEPT}.`);
-      if (this.isFile(path)) platform.disk.unlinkSync(path);
-      else platform.disk.removeTreeSync(path);
-    }
-    return `${parent}${prefix}${(numbers.at(0) ?? 0) + 1}`;
   }
 
   private get snapshotPath(): string {

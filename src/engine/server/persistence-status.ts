@@ -13,6 +13,13 @@ export interface LoadingProgress {
   readonly isAsync: boolean;
 }
 
+/** A file with data that the server would otherwise have destroyed (persistence/rescued-files/). */
+export interface RescuedFileStatus {
+  readonly kind: { readonly reason: string; readonly format: string };
+  readonly path: string;
+  readonly sizeBytes: number;
+}
+
 export class PersistenceStatus {
   loading: LoadingProgress | null = null;
   /** Whether a replica has discarded its keys and has not loaded new ones. Its files must then not be replaced. */
@@ -32,6 +39,9 @@ export class PersistenceStatus {
   saves = 0;
   lastLoadKeysExpired = 0;
   lastLoadKeysLoaded = 0;
+
+  /** The most valuable first. */
+  rescuedFiles: readonly RescuedFileStatus[] = [];
 
   aofEnabled = false;
   aofRewriteInProgress = false;

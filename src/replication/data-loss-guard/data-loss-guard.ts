@@ -18,7 +18,8 @@ import { DatasetHistory } from './dataset-history.js';
 import { FailoverWait, type FailoverProspect } from './failover-wait.js';
 import { historyOf, type SharedPoint } from '../dataset/histories.js';
 import { formatReportQuery, type MasterReport } from './master-dataset-report.js';
-import type { RescuedFiles, SaveReason } from '../../engine/persistence/rescued-files/rescued-files.js';
+import type { SaveReason } from '../../engine/persistence/rescued-files/kinds.js';
+import type { RescuedFiles } from '../../engine/persistence/rescued-files/rescued-files.js';
 import type { TailSource } from '../../engine/persistence/rescued-files/backlog-tail-export.js';
 import { judgeResync, type Assignment, type ResyncVerdict } from './resync-safety-verdict.js';
 

@@ -239,6 +239,7 @@ export class DiskLoad implements SnapshotLoad {
   private fail(what: string, error: unknown): void {
     if (this.state === 'over') return;
     this.abandon();
+    this.context.persistence.rescuedFiles.releaseAfter(error);
     this.listener.onFailed(`${what}: ${systemErrorText(error)}`);
   }
 }

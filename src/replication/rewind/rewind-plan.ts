@@ -6,7 +6,6 @@ import { AofTail } from '../../engine/persistence/aof/aof-tail.js';
 import type { AofEnd } from '../../engine/persistence/aof/replication-offset-marks.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Server } from '../../engine/server/server.js';
-import { saveRewoundWrites } from './rewound-writes.js';
 
 export interface Truncation {
   readonly kind: 'cut';
@@ -57,15 +56,30 @@ export function planRewind(
     const isTooEarly = (changesData || position.term !== latest.term) && !offer.allowsTruncationAt(position);
     if (isTooEarly && offer.fields.isSettling) return done({ kind: 'wait' });
     const tail = new AofTail(server, directory, point);
-    const finish = (copyError: string | null): void => {
-      if (copyError !== null) refuse(`its later writes cannot be kept aside in ${copyError}`);
+    const finish = (wouldLoseWrites: boolean): void => {
+      if (wouldLoseWrites) refuse('its later writes cannot be saved');
       else if (isTooEarly) refuse('too few other servers have the writes after the last shared mark');
       else done({ kind: 'cut', point, tail, end: search.endAt(point), changesData, latest, isComplete });
     };
+    if (!search.hasLaterWrites) return finish(false);
+    const loss = offer.hasAcceptedLossSince(position)
+      ? "The group has accepted the loss of this server's last writes, which may have been acknowledged."
+      : offer.lacksAcknowledged(search.firstLaterWrite, aof.watermark.acknowledged)
+        ? 'The master lacks writes that this server had acknowledged to clients.'
+        : null;
+    const cause = loss ?? 'The rewind drops writes that are not known to be acknowledged.';
     // Save the writes even if the rewind turns out to be barred, because a full resynchronization would drop them too.
-    if (search.hasLaterWrites)
-      saveRewoundWrites(server, aof, offer, { tail, after: position, first: search.firstLaterWrite }, finish);
-    else finish(null);
+    directory.rescuedFiles.saveRewoundWrites(
+      loss === null ? 'diverged' : 'lost',
+      tail,
+      offer.fields.term.number,
+      position.offset,
+      cause,
+      (problem) => {
+        if (problem !== null) server.log.warning(`${cause} ${problem}`);
+        finish(problem !== null && loss !== null);
+      },
+    );
   });
 }
 

@@ -140,7 +140,7 @@ const MUTATIONS = [
   [
     'a rewind keeps nothing',
     'last-copy-kept',
-    () => patch(AofTail, 'copyTo', () => (_path, done) => done(null)),
+    () => patch(AofTail, 'copyTo', () => (_write, done) => done(null)),
   ],
   [
     'a rewind takes acknowledged writes for unacknowledged ones',

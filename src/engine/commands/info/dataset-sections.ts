@@ -1,13 +1,16 @@
 /** INFO sections about the dataset: memory, persistence, keyspace. */
 import { memoryLimitBytes } from '../../../base/config/memory-limit.js';
+import { bytesFromText } from '../../../base/resp/ascii.js';
 import type { Database } from '../../../data/keyspace/database.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
-import type { InfoSection, InfoWriter } from '../../server/info.js';
+import { listedValue, type InfoSection, type InfoWriter } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
 import { humanBytes, percentage, ratio } from './format.js';
 
 /** The number of keys from which the mean time to live is estimated. */
 const TTL_SAMPLES = 32;
+/** A crash loop can leave any number of rescued files. */
+const MAX_LISTED_FILES = 50;
 
 export function memorySection(server: Server): InfoSection {
   return {
@@ -150,6 +153,12 @@ function writePersistence(server: Server, info: InfoWriter): void {
     info.field('aof_next_rewrite_size', status.aofNextRewriteBytes);
     if (status.aofDiskFreeBytes !== null) info.field('aof_disk_free_bytes', status.aofDiskFreeBytes);
   }
+  if (status.rescuedFiles.length > 0) info.field('rescued_files', status.rescuedFiles.length);
+  for (const [index, { kind, path, sizeBytes }] of status.rescuedFiles.slice(0, MAX_LISTED_FILES).entries())
+    info.field(
+      `rescued_file${index}`,
+      `reason=${kind.reason},format=${kind.format},bytes=${sizeBytes},path=${listedValue(bytesFromText(path))}`,
+    );
   if (loading === null) return;
   const { startedAtMs, totalBytes, loadedBytes } = loading;
   info.field('loading_start_time', Math.floor(startedAtMs / 1000));

@@ -391,6 +391,7 @@ export class AofAppender implements PropagationSink {
     const { server, policy } = this;
     const text = systemErrorText(error);
     this.isTorn = true;
+    this.directory.rescuedFiles.releaseAfter(error);
     if (policy === 'always') {
       server.log.warning(
         `Can't recover from AOF write error when the AOF fsync policy is 'always': ${text}. Exiting...`,

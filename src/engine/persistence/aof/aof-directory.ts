@@ -10,6 +10,7 @@ import type { Disk, FileHandle } from '../../../base/platform/platform.js';
 import { isSystemError } from '../../../base/platform/system-errors.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import type { FileLocks } from '../file-locks.js';
+import type { RescuedFiles } from '../rescued-files/rescued-files.js';
 import type { TemporaryFile, TemporaryFiles } from '../temporary-files.js';
 import { deleteSegments } from './journal/files.js';
 import {
@@ -53,6 +54,7 @@ export class AofDirectory {
     private readonly disk: Disk,
     readonly temporaries: TemporaryFiles,
     private readonly locks: FileLocks,
+    readonly rescuedFiles: RescuedFiles,
   ) {
     this.watermark = new WatermarkFile(disk, () => this.manifestPath);
     this.failedSyncs = new FailedFsyncs(disk, () => this.manifestPath);

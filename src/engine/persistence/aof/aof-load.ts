@@ -13,7 +13,6 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM } from './checksum.js';
 import { LoadedPosition, type AofEdit, type AofEnd } from './replication-offset-marks.js';
 import { Replay } from './replay.js';
-import { saveEnd } from './truncated-tail-backup.js';
 import { usesWatermark } from './fsync-watermark-recorder.js';
 
 const NOT_LAST = 'Fatal error: the truncated file is not the last file';
@@ -167,16 +166,14 @@ export class AofLoad {
    */
   private keepEnd(name: string, offset: number, next: () => void): void {
     const { server, directory } = this.context;
-    const { log, config, platform } = server;
+    const { log, config } = server;
     if (config.values['min-replicas-to-acknowledge'] > 0 || !config.values['data-loss-guards']) return next();
-    saveEnd(platform.disk, directory, name, offset, (outcome) => {
-      if (typeof outcome === 'string') {
-        log.warning(`The incomplete end of ${name} is saved in ${outcome}`);
-        return next();
-      }
-      const problem = `Can't save the incomplete end of ${name}: ${systemErrorText(outcome)}`;
+    const cause = `The last bytes of ${name} are incomplete.`;
+    directory.rescuedFiles.saveTruncatedEnd(directory.pathOf(name), offset, cause, (saveProblem) => {
+      if (saveProblem === null) return next();
+      const problem = `${cause} ${saveProblem}`;
       if (!config.values['aof-checksum'])
-        return this.fail(`${problem}. To discard it, run vedette-check-aof --fix.`);
+        return this.fail(`${problem}. To discard them, run vedette-check-aof --fix.`);
       log.warning(problem);
       next();
     });

@@ -1,15 +1,14 @@
 /** The part of an AOF after a point: it can be copied into a file of its own, and cut off. */
-import { dirname } from 'node:path';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
-import type { TemporaryFile } from '../temporary-files.js';
+import type { Excerpt } from '../rescued-files/excerpt-writer.js';
 import type { AofDirectory } from './aof-directory.js';
 import type { AofPoint } from './aof-position-search.js';
 import { walkIncrements, type AofVisitor } from './aof-walk.js';
 
 type Done = (problem: string | null) => void;
 
-export class AofTail {
+export class AofTail implements Excerpt {
   constructor(
     private readonly server: Server,
     private readonly directory: AofDirectory,
@@ -29,22 +28,17 @@ export class AofTail {
     );
   }
 
-  /** Writes the commands, without annotations and records, so that a client can send the file to a server. */
-  copyTo(path: string, done: Done): void {
-    const { server, directory, point } = this;
-    let file: TemporaryFile;
-    let problem: string | null = null;
-    const attempt = (work: () => void): boolean => {
-      try {
-        if (problem === null) work();
-      } catch (error) {
-        problem = `${path}: ${systemErrorText(error)}`;
-      }
-      return problem === null;
-    };
-    // An attempt before a crash has already copied the tail, and may have truncated part of it.
-    if (server.platform.disk.statusSync(path) !== null) return this.syncName(path, done);
-    if (!attempt(() => (file = directory.temporaries.create('base')))) return done(problem);
+  get sizeBytes(): number {
+    const { disk } = this.server.platform;
+    return this.cuts.reduce(
+      (sum, { path, bytes }) => sum + (disk.statusSync(path)?.sizeBytes ?? bytes) - bytes,
+      0,
+    );
+  }
+
+  /** Copies the commands, without annotations and records, so that a client can send them to a server. */
+  copyTo(write: (bytes: Buffer) => boolean, done: Done): void {
+    const { server, point } = this;
     let selection: Buffer | null = null;
     const visitor: AofVisitor = {
       onItem: (kind, { request }, start, fileIndex) => {
@@ -54,23 +48,11 @@ export class AofTail {
         const bytes = request.buffer.subarray(request.start, request.end);
         const output = selection === null ? bytes : Buffer.concat([selection, bytes]);
         selection = isBefore ? Buffer.from(bytes) : null;
-        return isBefore || attempt(() => file.handle.writeSync(output));
+        return isBefore || write(output);
       },
       onFileEnd: () => undefined,
     };
-    walkIncrements(server, this.paths, visitor, (walkProblem) =>
-      file.handle.sync((error) => {
-        problem ??= walkProblem ?? (error && `${path}: ${systemErrorText(error)}`);
-        attempt(() => file.replace(path));
-        file.discard();
-        if (problem === null) this.syncName(path, done);
-        else done(problem);
-      }),
-    );
-  }
-
-  private syncName(path: string, done: Done): void {
-    this.server.platform.disk.syncDirectory(dirname(path), (error) => done(error && systemErrorText(error)));
+    walkIncrements(server, this.paths, visitor, done);
   }
 
   private get paths(): string[] {

@@ -15,6 +15,7 @@ import type { Loading } from '../loading.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { Snapshots } from '../snapshots.js';
 import type { FileLocks } from '../file-locks.js';
+import type { RescuedFiles } from '../rescued-files/rescued-files.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 import { UnloadedFileGuard } from '../unloaded-file-guard.js';
 import { AofAppender, type OpenIncrement } from './aof-appender.js';
@@ -93,9 +94,10 @@ export class Aof implements RewrittenAof {
     private readonly loading: Loading,
     temporaries: TemporaryFiles,
     locks: FileLocks,
+    rescuedFiles: RescuedFiles,
   ) {
     const { config, platform } = server;
-    this.directory = new AofDirectory(config, platform.disk, temporaries, locks);
+    this.directory = new AofDirectory(config, platform.disk, temporaries, locks, rescuedFiles);
     this.directory.mayReplaceFiles = config.values.appendonly;
     this.unloaded = new UnloadedFileGuard(server, this.directory);
     this.directory.beforeReplacingEarlier = () => this.unloaded.setAsideAof();

@@ -143,7 +143,10 @@ export class RewriteScheduler {
     const { log } = this;
     return {
       switchLogTo: (handle) => log.switchTo(handle, mode),
-      onDone: (error) => this.done(mode, error === null),
+      onDone: (error) => {
+        this.directory.rescuedFiles.releaseAfter(error);
+        this.done(mode, error === null);
+      },
     };
   }
 

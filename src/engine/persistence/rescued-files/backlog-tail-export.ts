@@ -1,12 +1,10 @@
-/** Copies the writes at the end of this server's stream into a file that a client can send to a server. */
-import { dirname } from 'node:path';
-import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+/** The writes at the end of this server's stream, as commands that a client can send to a server. Without writes it is empty. */
 import { encodeCommands } from '../../../base/resp/command-writer.js';
 import { Decoded, RequestDecoder } from '../../../base/resp/request-decoder.js';
 import { Request } from '../../../base/resp/request.js';
 import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
-import type { TemporaryFile, TemporaryFiles } from '../temporary-files.js';
 import type { Server } from '../../server/server.js';
+import type { Excerpt } from './excerpt-writer.js';
 import { kindOfCommand } from './replicated-command-kinds.js';
 
 /** The bytes that are copied in one turn. Clients wait for each slice. */
@@ -25,69 +23,59 @@ interface TailCursor {
   close(): void;
 }
 
-/** No file is created if the tail has no writes. */
-export type TailResult = { readonly writeCount: number } | { readonly problem: string };
-
-export class BacklogTailExport {
+export class BacklogTailExport implements Excerpt {
+  readonly sizeBytes: number;
   private readonly decoder = new RequestDecoder();
   private readonly request = new Request();
   private readonly cursor: TailCursor;
-  private file: TemporaryFile | null = null;
-  private output: Buffer[];
+  private readonly output: Buffer[];
   private leftBytes: number;
-  private writeCount = 0;
+  private hasWrites = false;
   private hasSelected = false;
   /** Writes came before the first SELECT, and the file assumes the last database for them. */
   private hasAssumedDatabase = false;
-  private isEnded = false;
+  private isClosed = false;
+  private copySoon = (): void => undefined;
+  private onFailed: (problem: string) => void = () => undefined;
 
+  /** Opens the cursor immediately, because the backlog keeps the bytes only for a cursor. */
   constructor(
     private readonly server: Server,
-    private readonly temporaries: TemporaryFiles,
     private readonly source: TailSource,
-    private readonly path: string,
-    private readonly done: (result: TailResult) => void,
   ) {
     this.decoder.maxBulkBytes = MAX_STRING_BYTES;
-    this.leftBytes = source.sizeBytes;
+    this.sizeBytes = this.leftBytes = source.sizeBytes;
     this.output = [encodeCommands([['SELECT', String(source.lastDatabase)]])];
-    this.cursor = source.open(this.copySoon, (problem) => this.end({ problem }));
-    this.copySoon();
+    this.cursor = source.open(
+      () => this.copySoon(),
+      (problem) => this.onFailed(problem),
+    );
   }
 
-  /** Removes the unfinished file, and does not call back. */
-  cancel(): void {
-    if (this.isEnded) return;
-    this.isEnded = true;
-    this.cursor.close();
-    this.file?.discard();
-  }
-
-  private readonly copySoon = (): void => {
-    this.server.platform.timers.endOfTurn(() => this.attempt(() => this.copySlice()));
-  };
-
-  private copySlice(): void {
-    if (this.leftBytes > 0) {
+  copyTo(write: (bytes: Buffer) => boolean, done: (problem: string | null) => void): void {
+    const end = (problem: string | null): void => {
+      if (this.isClosed) return;
+      this.close();
+      done(problem);
+    };
+    const copySlice = (): void => {
+      if (this.isClosed || this.leftBytes === 0) return end(null);
       const bytes = this.cursor.read(Math.min(this.leftBytes, SLICE_BYTES));
       if (bytes === null) return;
       this.leftBytes -= bytes.length;
       const problem = this.collectCommands(bytes);
-      if (problem !== null) return this.end({ problem });
-      if (this.writeCount > 0) this.flush();
-      return this.copySoon();
-    }
-    const { file, writeCount, path } = this;
-    if (file === null) return this.end({ writeCount });
-    const finish = (error: Error | null): void =>
-      this.end(error === null ? { writeCount } : { problem: systemErrorText(error) });
-    file.handle.sync((error) =>
-      this.attempt(() => {
-        if (error !== null) return finish(error);
-        file.replace(path);
-        this.server.platform.disk.syncDirectory(dirname(path), finish);
-      }),
-    );
+      if (problem !== null || (this.hasWrites && !write(Buffer.concat(this.output.splice(0))))) end(problem);
+      else this.copySoon();
+    };
+    this.onFailed = end;
+    this.copySoon = () => this.server.platform.timers.endOfTurn(copySlice);
+    this.copySoon();
+  }
+
+  /** A copy that is running does not call back. */
+  close(): void {
+    if (!this.isClosed) this.cursor.close();
+    this.isClosed = true;
   }
 
   /** Returns the reason why the tail cannot be copied, or null. */
@@ -98,7 +86,7 @@ export class BacklogTailExport {
       const kind = decoded === Decoded.Empty ? 'other' : kindOfCommand(request);
       if (kind === 'other') continue;
       if (kind === 'write') {
-        this.writeCount++;
+        this.hasWrites = true;
         this.hasAssumedDatabase ||= !this.hasSelected;
       } else if (kind === 'select') {
         if (this.hasAssumedDatabase && !this.isOnlyDatabase(request.safeInteger(1)))
@@ -119,26 +107,5 @@ export class BacklogTailExport {
   private isOnlyDatabase(index: number): boolean {
     const { databases, size } = this.server.keyspace;
     return index === this.source.lastDatabase && databases.at(index)?.size === size;
-  }
-
-  private flush(): void {
-    this.file ??= this.temporaries.create('stream');
-    this.file.handle.writeSync(Buffer.concat(this.output));
-    this.output = [];
-  }
-
-  private attempt(work: () => void): void {
-    try {
-      if (!this.isEnded) work();
-    } catch (error) {
-      if (!isSystemError(error)) throw error;
-      this.end({ problem: systemErrorText(error) });
-    }
-  }
-
-  private end(result: TailResult): void {
-    if (this.isEnded) return;
-    this.cancel();
-    this.done(result);
   }
 }

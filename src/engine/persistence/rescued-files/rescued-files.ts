@@ -1,157 +1,287 @@
-/** Writes the files in which a server keeps data that it is about to discard, and limits their number. */
-import type { Timer } from '../../../base/platform/platform.js';
-import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
-import type { Persistence } from '../persistence.js';
-import { SnapshotFile } from '../snapshot/snapshot-file.js';
-import type { SnapshotWalk } from '../snapshot/snapshot-walk.js';
-import type { Server } from '../../server/server.js';
-import { BacklogTailExport, type TailSource } from './backlog-tail-export.js';
-
 /**
- * Why data are saved before they are discarded. `lost`: an incident. `diverged`: a failover has left writes behind. `unknown`: no
- * evidence either way.
+ * Owns the files in which a server keeps data that it would otherwise destroy: it names, admits, lists and deletes them.
+ *
+ * No file is written that would take the space of the server's own snapshots. Routine files (kinds.ts) are deleted at their limit, and when
+ * the server or a newer file needs their space. Servers that share a directory share its files and their limits.
  */
-export type SaveReason = 'lost' | 'diverged' | 'unknown';
+import { codeOf, isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import { textFromBytes } from '../../../base/resp/ascii.js';
+import { formatBytes } from '../../../base/text/format.js';
+import type { Server } from '../../server/server.js';
+import { followFreeSpace } from '../free-space.js';
+import type { Persistence } from '../persistence.js';
+import { BacklogTailExport, type TailSource } from './backlog-tail-export.js';
+import { DatasetWriter } from './dataset-writer.js';
+import { endOfFile, writeExcerpt, type Excerpt, type Written } from './excerpt-writer.js';
+import {
+  listRescuedFiles,
+  sizeOf,
+  SNAPSHOT_STEMS,
+  TAIL_STEMS,
+  unusedSuffix,
+  type RescuedFile,
+  type SaveReason,
+} from './kinds.js';
 
-/** Each kind has its own limit, so that routine files never displace those of an incident. */
-const FILES: Readonly<Record<SaveReason, { readonly prefix: string; readonly maxCount: number }>> = {
-  lost: { prefix: 'lost-data', maxCount: 3 },
-  diverged: { prefix: 'rewound-data', maxCount: 2 },
-  unknown: { prefix: 'replaced-data', maxCount: 1 },
-};
-const BUSY_RETRY_MS = 100;
-const MAX_REWOUND_FILES = 10;
-const MAX_REWOUND_BYTES = 256 * 1024 * 1024;
-const ROUTINE_FILE = /^rewound-writes-(\d+)-\d+\.aof$/;
-
+/** Gets the reason why the data are in no file, or null. */
 type Done = (problem: string | null) => void;
+type TailReason = keyof typeof TAIL_STEMS;
+
+/** The path of an excerpt is its stem, its number, and `-OFFSET.aof` if it has an offset. Without a number it gets the next one. */
+interface ExcerptName {
+  readonly stem: string;
+  readonly number?: number;
+  readonly offset?: number;
+}
 
 export class RescuedFiles {
-  private timer: Timer | null = null;
-  private tailCopy: BacklogTailExport | null = null;
+  private readonly dataset: DatasetWriter;
+  private tail: BacklogTailExport | null = null;
 
   constructor(
     private readonly server: Server,
     private readonly persistence: Persistence,
   ) {
-    server.closeListeners.push(() => {
-      this.timer?.cancel();
-      this.tailCopy?.cancel();
-    });
-  }
-
-  /** @param offset the last offset before the writes to save */
-  saveTail(reason: 'lost' | 'diverged', source: TailSource, offset: number, done: Done): void {
-    const { server, persistence, directory } = this;
-    const routineName = nextRewoundWritesName(this.fileNames, offset);
-    const name = reason === 'lost' ? `lost-writes-${server.nowMs}-${offset}.aof` : routineName;
-    this.tailCopy = new BacklogTailExport(
+    this.dataset = new DatasetWriter(server, persistence);
+    server.closeListeners.push(() => this.tail?.close());
+    server.config.follow(['dir'], () => void this.list());
+    let aofPosition = Infinity;
+    const hasFiles = (): boolean => server.persistenceStatus.rescuedFiles.length > 0;
+    followFreeSpace(
       server,
-      persistence.temporaries,
-      source,
-      directory + name,
-      (result) => {
-        this.tailCopy = null;
-        if ('problem' in result) return done(result.problem);
-        if (result.writeCount > 0) {
-          server.log.warning(
-            `The master lacks this server's last ${result.writeCount} writes. They are kept in ${directory}${name}.`,
-          );
-          removeOldTails(server, directory, name);
-        }
-        done(null);
+      () => this.pathOf(''),
+      hasFiles,
+      (freeBytes) => {
+        // A full disk can end a server that appends to its AOF, so there must be room for the writes until the next reading.
+        const neededBytes = this.lastSnapshotBytes + Math.max(0, server.aofPosition - aofPosition);
+        aofPosition = server.aofPosition;
+        // A temporary file occupies the space that is kept for it.
+        this.release(freeBytes === null || persistence.temporaries.exist ? 0 : neededBytes - freeBytes);
       },
     );
   }
 
-  saveSnapshot(saveReason: SaveReason, done: Done, delayMs = 0): void {
-    const { server, persistence } = this;
-    this.timer = server.platform.timers.after(delayMs, () => {
-      if (
-        persistence.saving.isBusy ||
-        server.suspension.isActive ||
-        server.persistenceStatus.loading !== null
-      )
-        this.saveSnapshot(saveReason, done, BUSY_RETRY_MS);
-      else this.writeSnapshot(saveReason, done);
+  /** Saves the whole dataset. `done` is called in a later turn. */
+  saveSnapshot(reason: SaveReason, done: Done): void {
+    const { server, dataset } = this;
+    const stem = this.pathOf(SNAPSHOT_STEMS[reason]);
+    const end = this.concluding(
+      "This server's keys are about to be replaced, and the master may lack some of their writes.",
+      done,
+    );
+    // A dataset that is saved again keeps its file, unless that is a routine one of another kind.
+    const fileOf = (identity: string): string | undefined =>
+      this.list().find(
+        (file) => file.path.endsWith(`-${identity}.rdb`) && (file.stem === stem || !file.kind.limit),
+      )?.path;
+    const pathOf = (identity: string): string =>
+      fileOf(identity) ?? `${stem}${this.nextNumber(stem)}-${identity}.rdb`;
+    dataset.whenIdle(() => {
+      const path = dataset.identity === null ? undefined : fileOf(dataset.identity);
+      if (path === undefined)
+        return this.admitBeforeSync(reason, null, end, () => dataset.write(pathOf, end));
+      // An earlier process may have ended before it synced the name.
+      server.platform.disk.syncDirectory(this.pathOf(''), (error) =>
+        end(error && systemErrorText(error), path),
+      );
     });
   }
 
-  private writeSnapshot(saveReason: SaveReason, done: Done): void {
-    const { server } = this;
-    const { snapshots, temporaries } = this.persistence;
-    const { size } = server.keyspace;
-    const path = this.directory + this.nameFor(saveReason);
-    const end = (problem: string | null): void => {
-      if (problem !== null) return done(`The data cannot be saved to ${path}: ${problem}`);
-      server.log.warning(
-        `This server's ${size} keys are about to be replaced, and may have acknowledged writes that no other server has. ` +
-          `They are kept in ${path}.`,
+  /** As {@link saveSnapshot}, for the end of the replication stream. @param offset the last offset before the writes to save */
+  saveTail(reason: TailReason, source: TailSource, offset: number, done: Done): void {
+    const tail = (this.tail = new BacklogTailExport(this.server, source));
+    const end = this.concluding("The master lacks this server's last writes.", (problem) => {
+      tail.close();
+      this.tail = null;
+      done(problem);
+    });
+    const name = { stem: this.pathOf(TAIL_STEMS[reason]), offset };
+    this.dataset.whenIdle(() =>
+      this.admitBeforeSync(reason, tail.sizeBytes, end, () => this.write(tail, name, end)),
+    );
+  }
+
+  /** Saves the writes that a rewind cuts off the AOF. Lost ones need no reserve, because the cut frees their space. */
+  saveRewoundWrites(
+    reason: TailReason,
+    tail: Excerpt,
+    term: number,
+    offset: number,
+    cause: string,
+    done: Done,
+  ): void {
+    const name = { stem: this.pathOf(TAIL_STEMS[reason]), number: term, offset };
+    const end = this.concluding(cause, done);
+    const reserveBytes = reason === 'lost' ? 0 : this.lastSnapshotBytes;
+    this.admit(tail.sizeBytes + reserveBytes, end, () => this.write(tail, name, end));
+  }
+
+  /** Saves the bytes that a start cuts off a file of the AOF. */
+  saveTruncatedEnd(path: string, offset: number, cause: string, done: Done): void {
+    const end = this.concluding(cause, done);
+    const bytes = endOfFile(this.server.platform.disk, path, offset);
+    this.admit(bytes.sizeBytes, end, () =>
+      this.write(bytes, { stem: `${path}.truncated-`, number: offset }, end),
+    );
+  }
+
+  /**
+   * Sets aside a snapshot or an AOF that the server has not loaded, and returns its new path.
+   * @param move moves the data to that path
+   * @throws the system's error
+   */
+  setAside(path: string, move: (newPath: string) => void): string {
+    const stem = `${path}.unloaded-`;
+    const newPath = `${stem}${this.nextNumber(stem)}`;
+    move(newPath);
+    this.applyLimit(newPath);
+    return newPath;
+  }
+
+  /** Deletes all routine files if one of the server's own files has found the disk full. Returns whether there were any. */
+  releaseAfter(error: unknown): boolean {
+    return isSystemError(error) && ['ENOSPC', 'EDQUOT'].includes(codeOf(error)) && this.release(Infinity);
+  }
+
+  /** Reads the directories, and updates INFO. */
+  list(): RescuedFile[] {
+    const { config, platform, persistenceStatus } = this.server;
+    const aofDirectory = this.pathOf(`${config.values.appenddirname}/`);
+    const files = this.attempt('list', () => listRescuedFiles(platform.disk, this.pathOf(''), aofDirectory));
+    return (persistenceStatus.rescuedFiles = files ?? []);
+  }
+
+  /**
+   * Admits a file that precedes a full resynchronization. The master's snapshot is assumed to be as large as this server's.
+   * @param tailBytes the size of the file; null for a snapshot
+   */
+  private admitBeforeSync(
+    reason: SaveReason,
+    tailBytes: number | null,
+    refuse: Written,
+    write: () => void,
+  ): void {
+    const { server, dataset } = this;
+    const neededBytes = (snapshotBytes: number): number => {
+      // A save after the resynchronization also needs room, beside own files that may have grown.
+      const ownBytes = reason === 'lost' ? [] : this.ownFileBytes;
+      const growthBytes = ownBytes.reduce((sum, bytes) => sum + Math.max(0, snapshotBytes - bytes), 0);
+      return (tailBytes ?? snapshotBytes) + snapshotBytes + growthBytes;
+    };
+    // A snapshot is seldom larger than the data in memory but often much smaller, so nothing is refused or deleted without measuring it.
+    this.readFreeBytes((freeBytes) => {
+      if (freeBytes >= neededBytes(server.keyspace.memoryBytes)) write();
+      else dataset.measure((snapshotBytes) => this.admit(neededBytes(snapshotBytes), refuse, write));
+    });
+  }
+
+  private admit(neededBytes: number, refuse: Written, write: () => void): void {
+    this.readFreeBytes((freeBytes) => {
+      const routineBytes = this.list().reduce(
+        (sum, { kind, sizeBytes }) => sum + (kind.limit ? sizeBytes : 0),
+        0,
       );
-      this.removeOldFiles(saveReason, path);
+      if (freeBytes + routineBytes < neededBytes)
+        return refuse(
+          `the disk has ${formatBytes(freeBytes)} free, and the file and the server's own snapshots need ${formatBytes(neededBytes)}`,
+        );
+      this.release(neededBytes - freeBytes);
+      write();
+    });
+  }
+
+  private write(excerpt: Excerpt, { stem, number, offset }: ExcerptName, done: Written): void {
+    const { disk } = this.server.platform;
+    const extension = offset === undefined ? '' : '.aof';
+    const baseOf = (each: number): string =>
+      `${stem}${number ?? each}${offset === undefined ? '' : `-${offset}`}`;
+    const namesakes = this.list().filter(
+      (file) =>
+        `${file.path}-`.startsWith(`${baseOf(file.number)}-`) ||
+        file.path === baseOf(file.number) + extension,
+    );
+    const newPath = (): string => {
+      const base = baseOf(this.nextNumber(stem));
+      return base + unusedSuffix(disk, (suffix) => [base + suffix + extension]) + extension;
+    };
+    writeExcerpt(disk, this.persistence.temporaries, excerpt, namesakes, newPath, done);
+  }
+
+  /** The caller logs a failure, because it knows what follows. @param cause a sentence on the data that are discarded */
+  private concluding(cause: string, done: Done): Written {
+    return (problem, path) => {
+      if (problem !== null) return done(`The data cannot be saved in ${this.pathOf('')}: ${problem}`);
+      if (path !== undefined) {
+        this.server.log.warning(`${cause} They are kept in ${path}.`);
+        this.applyLimit(path);
+      }
       done(null);
     };
-    let isWalking = true;
-    const version = snapshots.preferredVersion;
-    const file = new SnapshotFile(
-      server.platform,
-      { path, createTemporary: () => temporaries.create('snapshot') },
-      snapshots.newFrame(version, null),
-      true,
-      {
-        onBackpressure: (isBehind) => (isBehind ? walk.pause() : walk.resume()),
-        onDone: (error) => {
-          const problem = error && systemErrorText(error);
-          if (problem !== null && isWalking) walk.abort(problem);
-          else end(problem);
-        },
-      },
-    );
-    const walk: SnapshotWalk = snapshots.begin(
-      {
-        onBytes: (bytes, from) => file.onBytes(bytes, from),
-        onComplete: () => {
-          isWalking = false;
-          file.onComplete();
-        },
-        onAborted: (reason) => {
-          file.onAborted();
-          end(reason);
-        },
-      },
-      version,
-    );
   }
 
-  /** A dataset that is saved again after a restart gets its former name, so that it displaces no other one. */
-  private nameFor(saveReason: SaveReason): string {
-    const { server, persistence } = this;
-    const position = persistence.snapshots.streamPosition();
-    const identity =
-      position === null ? server.runId.slice(0, 8) : `${position.replid.slice(0, 8)}-${position.offset}`;
-    const files = this.filesOf(saveReason);
-    const same = position === null ? undefined : files.find(({ name }) => name.endsWith(`-${identity}.rdb`));
-    return same?.name ?? `${FILES[saveReason].prefix}-${(files.at(0)?.number ?? 0) + 1}-${identity}.rdb`;
-  }
-
-  /** The existing files of one kind, the newest first. */
-  private filesOf(saveReason: SaveReason): { readonly name: string; readonly number: number }[] {
-    const pattern = new RegExp(`^${FILES[saveReason].prefix}-(\\d+)-[\\w-]+\\.rdb$`);
-    return this.fileNames
-      .filter((name) => pattern.test(name))
-      .map((name) => ({ name, number: Number(pattern.exec(name)?.[1]) }))
-      .sort((a, b) => b.number - a.number);
-  }
-
-  private removeOldFiles(saveReason: SaveReason, savedPath: string): void {
-    const { platform, log } = this.server;
-    const others = this.filesOf(saveReason)
-      .map(({ name }) => this.directory + name)
-      .filter((path) => path !== savedPath);
-    for (const path of others.slice(FILES[saveReason].maxCount - 1)) {
-      log.warning(`Deleting ${path}, because the limit for such files is ${FILES[saveReason].maxCount}.`);
-      this.attempt('remove', () => platform.disk.unlinkSync(path));
+  /** The new file counts as the newest whatever its number is, and stays whatever its size is. */
+  private applyLimit(newPath: string): void {
+    const files = this.list();
+    const added = files.find(({ path }) => path === newPath);
+    if (added?.kind.limit === undefined) return;
+    const { count, bytes = Infinity } = added.kind.limit;
+    let totalBytes = added.sizeBytes;
+    for (const [index, file] of files
+      .filter((each) => each.stem === added.stem && each !== added)
+      .entries()) {
+      totalBytes += file.sizeBytes;
+      if (index + 1 >= count) this.delete(file, `the limit for such files is ${count}`);
+      else if (totalBytes > bytes) this.delete(file, `the limit for such files is ${formatBytes(bytes)}`);
     }
+  }
+
+  /** Deletes routine files, the least valuable first, until they have freed this much. Returns whether it has deleted any. */
+  private release(missingBytes: number): boolean {
+    let [freedBytes, hasDeleted] = [0, false];
+    for (const file of this.list().toReversed()) {
+      if (freedBytes >= missingBytes || !file.kind.limit || !this.delete(file, 'the disk is short of space'))
+        continue;
+      freedBytes += file.sizeBytes;
+      hasDeleted = true;
+    }
+    return hasDeleted;
+  }
+
+  private delete(file: RescuedFile, reason: string): boolean {
+    const { platform, log, persistenceStatus: status } = this.server;
+    log.warning(`Deleting ${file.path} (${formatBytes(file.sizeBytes)}), because ${reason}.`);
+    if (this.attempt('delete', () => platform.disk.removeTreeSync(file.path)) === null) return false;
+    status.rescuedFiles = status.rescuedFiles.filter(({ path }) => path !== file.path);
+    return true;
+  }
+
+  private nextNumber(stem: string): number {
+    return (this.list().find((file) => file.stem === stem)?.number ?? 0) + 1;
+  }
+
+  /** The sizes of the snapshot file and of the AOF, if the server keeps them. */
+  private get ownFileBytes(): number[] {
+    const { config, platform, persistenceStatus } = this.server;
+    const { save, appendonly } = config.values;
+    const savedBytes = (): number =>
+      this.attempt('list', () => sizeOf(platform.disk, this.persistence.saving.path)) ?? 0;
+    return [
+      ...(save.length > 0 ? [savedBytes()] : []),
+      ...(appendonly ? [persistenceStatus.aofBaseSizeBytes] : []),
+    ];
+  }
+
+  /** An estimate that costs a running server nothing. If it is too low, {@link releaseAfter} follows. */
+  private get lastSnapshotBytes(): number {
+    const fileBytes = this.ownFileBytes.reduce((a, b) => Math.max(a, b), 0);
+    return this.dataset.measuredBytes ?? Math.min(this.server.keyspace.memoryBytes, fileBytes);
+  }
+
+  /** A disk that reports no free space counts as large enough. */
+  private readFreeBytes(done: (freeBytes: number) => void): void {
+    const { disk } = this.server.platform;
+    if (disk.freeBytes === undefined) done(Infinity);
+    else disk.freeBytes(this.pathOf(''), (bytes) => done(bytes ?? Infinity));
   }
 
   private attempt<Result>(verb: string, work: () => Result): Result | null {
@@ -159,39 +289,12 @@ export class RescuedFiles {
       return work();
     } catch (error) {
       if (!isSystemError(error)) throw error;
-      this.server.log.warning(`Cannot ${verb} files in ${this.directory}: ${systemErrorText(error)}`);
+      this.server.log.warning(`Cannot ${verb} files in ${this.pathOf('')}: ${systemErrorText(error)}`);
       return null;
     }
   }
 
-  private get fileNames(): readonly string[] {
-    return this.attempt('list', () => this.server.platform.disk.listDirectorySync(this.directory)) ?? [];
-  }
-
-  private get directory(): string {
-    return this.persistence.aof.directory.inDataDirectory('');
-  }
-}
-
-/** Outside a durable group there are no terms, so the files are numbered. */
-export function nextRewoundWritesName(names: readonly string[], offset: number): string {
-  const last = names.reduce((max, name) => Math.max(max, Number(ROUTINE_FILE.exec(name)?.[1] ?? 0)), 0);
-  return `rewound-writes-${last + 1}-${offset}.aof`;
-}
-
-export function removeOldTails({ platform: { disk }, log }: Server, directory: string, newest: string): void {
-  const ageRank = (name: string): number =>
-    name === newest ? -Infinity : -Number(ROUTINE_FILE.exec(name)?.[1]);
-  try {
-    const names = disk.listDirectorySync(directory).filter((name) => ROUTINE_FILE.test(name));
-    let totalBytes = 0;
-    for (const [index, name] of names.sort((a, b) => ageRank(a) - ageRank(b)).entries()) {
-      totalBytes += disk.statusSync(directory + name)?.sizeBytes ?? 0;
-      if (index > 0 && (index >= MAX_REWOUND_FILES || totalBytes > MAX_REWOUND_BYTES))
-        disk.unlinkSync(directory + name);
-    }
-  } catch (error) {
-    if (!isSystemError(error)) throw error;
-    log.warning(`Cannot remove old rewound-writes files: ${systemErrorText(error)}`);
+  private pathOf(name: string): string {
+    return textFromBytes(`${this.server.config.values.dir}/${name}`);
   }
 }

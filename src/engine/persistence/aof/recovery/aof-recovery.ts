@@ -52,6 +52,7 @@ export class AofRecovery {
     if (isEmptyManifest(directory.manifest)) return done(null);
     const finish = (problem: string | null): void => {
       server.beginTurn();
+      directory.rescuedFiles.list();
       loading.end();
       done(problem);
     };

@@ -9,7 +9,6 @@ import { CommandReader } from '../command-reader.js';
 import { FileChecksums } from '../file-checksums.js';
 import type { AofDirectory } from '../aof-directory.js';
 import type { AofFile } from '../manifest.js';
-import { saveEnd } from '../truncated-tail-backup.js';
 import { readRange } from '../read-range.js';
 
 type Done = (error: Error | null) => void;
@@ -92,17 +91,17 @@ export class IncrementalFileCopy {
    * Truncates the copy before the hole. If later files have writes, they depend on those after the hole, so the load then reports it too.
    */
   private cutHole(copy: TemporaryFile, done: Done): void {
-    const { server, directory, increment, intactBytes } = this;
+    const { directory, increment, intactBytes } = this;
     const isLast = directory.manifest.increments.every(
       ({ name, sequence }) => sequence <= increment.sequence || directory.sizeOf(name) === 0,
     );
     if (intactBytes === null || !isLast) return done(null);
-    saveEnd(server.platform.disk, directory, increment.name, intactBytes, (outcome) => {
-      if (typeof outcome !== 'string') return done(outcome);
-      server.log.warning(
-        `A failed fsync has left a hole in ${increment.name}. Its end from byte ${intactBytes} on is not loaded, and is saved in ${outcome}`,
-      );
-      copy.handle.truncate(intactBytes, done);
-    });
+    const cause = `A failed fsync has left a hole in ${increment.name}, so its bytes from ${intactBytes} on are not loaded.`;
+    directory.rescuedFiles.saveTruncatedEnd(
+      directory.pathOf(increment.name),
+      intactBytes,
+      cause,
+      (problem) => (problem === null ? copy.handle.truncate(intactBytes, done) : done(new Error(problem))),
+    );
   }
 }

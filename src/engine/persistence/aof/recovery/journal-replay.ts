@@ -6,8 +6,9 @@ import { dirname } from 'node:path';
 import type { Disk } from '../../../../base/platform/platform.js';
 import { isSystemError } from '../../../../base/platform/system-errors.js';
 import { textFromBytes } from '../../../../base/resp/ascii.js';
+import { unusedSuffix } from '../../rescued-files/kinds.js';
 import { EMPTY_CHECKSUM, extendChecksum } from '../checksum.js';
-import { presentSegments } from '../journal/files.js';
+import { presentSegments, segmentPaths } from '../journal/files.js';
 import { isCorruptJournal, lastJournaledBytes, type JournaledBytes } from '../journal/records.js';
 import type { Manifest } from '../manifest.js';
 import { FailedFsyncs } from './failed-fsyncs.js';
@@ -99,9 +100,12 @@ export class JournalReplay {
   setAside(done: Done): void {
     const { disk, manifestPath } = this;
     try {
+      const suffix = unusedSuffix(disk, (each) =>
+        segmentPaths(manifestPath).map((path) => `${path}.unused${each}`),
+      );
       for (const path of presentSegments(disk, manifestPath)) {
-        disk.renameSync(path, `${path}.unused`);
-        this.report(`Renamed ${path} to ${path}.unused`);
+        disk.renameSync(path, `${path}.unused${suffix}`);
+        this.report(`Renamed ${path} to ${path}.unused${suffix}`);
       }
     } catch (error) {
       if (!isSystemError(error)) throw error;
