@@ -32,6 +32,7 @@ const LABELS = {
 /** With more groups, healthy ones are only counted. */
 const MAX_GROUPS = 6;
 const MAX_COMMANDS = 3;
+const MAX_FILES = 5;
 const COMMAND_INDENT = '  $ ';
 
 /** @param showsAll also each server and sentinel, each verdict and each step */
@@ -98,6 +99,29 @@ export function printStatus(
       showsAll,
       status.timeMs,
     );
+  printRescuedFiles(screen, status.rescuedFiles, showsAll);
+}
+
+function printRescuedFiles(screen: OutputPrinter, files: Status['rescuedFiles'], showsAll: boolean): void {
+  if (files.length === 0) return;
+  const { bold, dim } = screen.colors;
+  const advice =
+    "Each command adds a file's missing keys or repeats its writes. Inspect the file first, and run the command on its machine.";
+  screen.line();
+  screen.line(
+    wrap(
+      `${bold('Rescued files:')} ${files.some(({ command }) => command !== null) ? advice : ''}`.trimEnd(),
+      2,
+      0,
+    ),
+  );
+  const shown = showsAll ? files : files.slice(0, MAX_FILES);
+  for (const { server, path, reason, sizeBytes, command } of shown) {
+    screen.line(`  ${wrap(`${server}: ${path} (${reason}, ${formatBytes(sizeBytes)})`, 4, 2)}`);
+    if (command !== null) screen.line(dim(withLineContinuations(command)));
+  }
+  if (shown.length < files.length)
+    screen.indented(`and ${files.length - shown.length} more; --all shows them`, 4);
 }
 
 export function printHeadline(

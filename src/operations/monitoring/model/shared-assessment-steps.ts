@@ -7,6 +7,7 @@ import { findingsFrom } from './findings/findings.js';
 import type { Observation, AssessmentContext } from './findings/rule.js';
 import { membersOf } from './status-table-rows.js';
 import { migrationStatus } from './migration-status.js';
+import { rescuedFilesOf } from './rescued-files.js';
 import type { Cause, Finding, FindingCode, Health, Status } from './status.js';
 import type { Topology } from './topology.js';
 import { judge } from './failover-verdict.js';
@@ -24,11 +25,12 @@ export function assessmentContextOf(
 }
 
 export function statusOf(
-  { readings, topology, groups: judged }: AssessmentContext,
+  context: AssessmentContext,
   observations: readonly Observation[],
   causes: readonly Cause[],
   availabilityAt: (health: Health) => string,
 ): Status {
+  const { readings, topology, groups: judged } = context;
   const { mode, timeMs } = readings;
   const findings = findingsFrom(observations);
   const groups = judged.map(
@@ -58,6 +60,7 @@ export function statusOf(
     causes,
     outlook: migration !== undefined && health !== 'down' ? migration.text : availabilityAt(health),
     migration,
+    rescuedFiles: rescuedFilesOf(context),
   };
 }
 

@@ -34,6 +34,18 @@ export interface Status {
   readonly backup?: BackupStatus;
   /** The state of a migration; only while it keeps clients from writing. */
   readonly migration?: MigrationStatus;
+  /** Those with lost data first. */
+  readonly rescuedFiles: readonly RescuedFileStatus[];
+}
+
+export interface RescuedFileStatus {
+  /** The name of the server on whose machine the file is. */
+  readonly server: string;
+  readonly path: string;
+  readonly reason: string;
+  readonly sizeBytes: number;
+  /** The shell command that adds the file's data to the group; null for an AOF or a part of one. */
+  readonly command: string | null;
 }
 
 export interface MigrationStatus {

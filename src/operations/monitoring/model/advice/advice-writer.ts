@@ -23,6 +23,9 @@ export const PASSWORD: Placeholder = { word: 'PASSWORD', meaning: "the master's 
 export const MORE: Placeholder = { word: 'MORE', meaning: 'a higher value' };
 const NEW_CERTIFICATE: Placeholder = { word: 'NEW_FILE', meaning: 'a renewed certificate' };
 
+/** Makes a restore keep the keys that its target has. */
+export const ALL_SLOTS = ['--slots', '0-16383'];
+
 export type Args = readonly (string | number | readonly string[])[];
 export type Addressee = Pick<Peer, 'address'> & Partial<Pick<Peer, 'lastResponse'>>;
 
@@ -145,6 +148,22 @@ export class AdviceWriter {
             id,
           ).line,
     );
+  }
+
+  /** The command line that adds the keys of an RDB file which the group lacks. */
+  restoreMissingKeys({ address }: Addressee, path: string): string {
+    // `vedette` has another name for one option of vedette-cli, and never prompts for a password.
+    const tlsAt = this.cliArgs.findIndex((arg) => arg.endsWith('vedette-cli')) + 1;
+    const program = this.cliArgs.slice(0, tlsAt).map((arg) => arg.replace(/-cli$/, ''));
+    const tls = this.cliArgs.slice(tlsAt).map((arg) => (arg === '--key' ? '--cert-key' : arg));
+    const login = (this.readings.logins?.server ?? []).filter((arg) => arg !== '--askpass');
+    const target = [this.readings.mode === 'cluster' ? '--cluster' : '--server', address];
+    return line([...program, 'restore', '--from', path, ...target, ...login, ...tls, ...ALL_SLOTS]);
+  }
+
+  /** The command line that sends a file of commands to a master. */
+  replay(master: Addressee, path: string): string {
+    return `${this.send('repairs', master, ['--pipe']).line} < ${line([path])}`;
   }
 
   private configure(

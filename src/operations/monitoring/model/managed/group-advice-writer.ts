@@ -2,7 +2,13 @@
 import { RESERVED_DIRECTIVES } from '../../../../base/config/scopes.js';
 import { maxOf } from '../../../../base/platform/arrays.js';
 import { memoryOf } from '../../../../member/decisions/memory-capacity.js';
-import { megabytes, AdviceWriter, type Addressee, type Placeholder } from '../advice/advice-writer.js';
+import {
+  ALL_SLOTS,
+  megabytes,
+  AdviceWriter,
+  type Addressee,
+  type Placeholder,
+} from '../advice/advice-writer.js';
 import { advice, line, processStep, type Step } from '../advice/step.js';
 import type { Peer, Topology } from '../topology.js';
 import { raisedLimitBytes } from '../write-availability.js';
@@ -51,10 +57,8 @@ export class GroupAdviceWriter extends AdviceWriter {
   }
 
   override setNow(master: Peer, name: string, value: string | number, purpose: string): Step[] {
-    // The member's port is a proxy that leads to the master. Only with `--cluster` is it the node's own.
-    const address = this.members.at(master.address)?.report?.name ?? master.address;
     return super.setNow(
-      { ...master, address },
+      { ...master, address: this.clientAddressOf(master) },
       name,
       value,
       `${purpose}. This applies immediately to all members`,
@@ -127,6 +131,22 @@ export class GroupAdviceWriter extends AdviceWriter {
 
   override addReplica(): Step {
     return ADD_MEMBER;
+  }
+
+  override restoreMissingKeys(master: Addressee, path: string): string {
+    const member = this.members.at(master.address)?.report ?? this.group.reports.at(0);
+    return member === undefined
+      ? super.restoreMissingKeys(master, path)
+      : `${this.group.restoreStep(path, member.name).line} ${line(ALL_SLOTS)}`;
+  }
+
+  override replay(master: Addressee, path: string): string {
+    return super.replay({ address: this.clientAddressOf(master) }, path);
+  }
+
+  /** The member's port is a proxy that leads to the master. Only with `--cluster` is it the node's own. */
+  private clientAddressOf({ address }: Addressee): string {
+    return this.members.at(address)?.report?.name ?? address;
   }
 
   private processOf({ address }: Addressee): string {
