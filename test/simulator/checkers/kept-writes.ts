@@ -7,11 +7,12 @@
  * - An operator's command, such as CLUSTER REPLICATE, dropped the dataset.
  * - A server that keeps nothing on disk resynchronized within its group. That excuses the tail of a failover. It excuses a write
  *   that the master has lost in a restart only if nothing can promote the server, or if that has restarted too, from a leftover snapshot.
- * - The server had saved the write, and has deleted that file for a newer one of the same kind.
+ * - The server had saved the write, and has deleted that routine file for a newer one of the same kind, or on a full disk.
  *
  * A write may also be missing if any server has deleted it for an operator's FLUSHALL or slot move, because a server that was away
  * then drops it with good reason. migrated-keys.ts and atomic-slot-moves.ts judge the moves.
  */
+import { codeOf, isSystemError } from '../../../src/base/platform/system-errors.js';
 import { keySlot } from '../../../src/base/resp/key-slot.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import type { Fault } from '../faults/fault.js';
@@ -70,6 +71,7 @@ export function checkKeptWrites(scene: Scene): void {
 function excuseOf(removal: Removal | undefined): string | null {
   if (removal?.savedIn === undefined) return removal?.excuse ?? null;
   const { server, name, otherSavedFiles } = removal.savedIn;
+  if (name.startsWith('lost-')) return null;
   const isSuccessor = (other: string): boolean =>
     !otherSavedFiles.includes(other) && kindOf(other) === kindOf(name);
   return savedFilesOf(server).some(isSuccessor) ? 'retention limit' : null;
@@ -102,6 +104,18 @@ class Removals {
 
   /** The keyspace has no events for removals, so its hooks are wrapped. */
   private watch(member: SimulatedMember, service: DataService): void {
+    const { rescuedFiles } = service.persistence;
+    const releaseAfter = rescuedFiles.releaseAfter.bind(rescuedFiles);
+    rescuedFiles.releaseAfter = (error) => {
+      if (!isSystemError(error) || codeOf(error) !== 'ENOSPC') return releaseAfter(error);
+      const removal = {
+        text: `${member.name} freed its disk ${this.now}`,
+        excuse: 'routine file on a full disk',
+      };
+      for (const [write, name] of savedWrites(this.scene, member))
+        if (!name.startsWith('lost-')) this.latest.set(write, removal);
+      return releaseAfter(error);
+    };
     const { hooks } = service.server.keyspace;
     const { beforeRemoval } = hooks;
     const tableReplaced = hooks.tableReplaced.bind(hooks);

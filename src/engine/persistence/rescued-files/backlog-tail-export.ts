@@ -36,7 +36,7 @@ export class BacklogTailExport implements Excerpt {
   private hasAssumedDatabase = false;
   private isClosed = false;
   private copySoon = (): void => undefined;
-  private onFailed: (problem: string) => void = () => undefined;
+  private readProblem: string | null = null;
 
   /** Opens the cursor immediately, because the backlog keeps the bytes only for a cursor. */
   constructor(
@@ -48,7 +48,10 @@ export class BacklogTailExport implements Excerpt {
     this.output = [encodeCommands([['SELECT', String(source.lastDatabase)]])];
     this.cursor = source.open(
       () => this.copySoon(),
-      (problem) => this.onFailed(problem),
+      (problem) => {
+        this.readProblem = problem;
+        this.copySoon();
+      },
     );
   }
 
@@ -59,7 +62,7 @@ export class BacklogTailExport implements Excerpt {
       done(problem);
     };
     const copySlice = (): void => {
-      if (this.isClosed || this.leftBytes === 0) return end(null);
+      if (this.isClosed || this.readProblem !== null || this.leftBytes === 0) return end(this.readProblem);
       const bytes = this.cursor.read(Math.min(this.leftBytes, SLICE_BYTES));
       if (bytes === null) return;
       this.leftBytes -= bytes.length;
@@ -67,7 +70,6 @@ export class BacklogTailExport implements Excerpt {
       if (problem !== null || (this.hasWrites && !write(Buffer.concat(this.output.splice(0))))) end(problem);
       else this.copySoon();
     };
-    this.onFailed = end;
     this.copySoon = () => this.server.platform.timers.endOfTurn(copySlice);
     this.copySoon();
   }

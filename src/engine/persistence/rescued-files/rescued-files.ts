@@ -37,6 +37,8 @@ interface ExcerptName {
 export class RescuedFiles {
   private readonly dataset: DatasetWriter;
   private tail: BacklogTailExport | null = null;
+  /** At the last reading of the free space, or when the last file was added. */
+  private aofPosition = Infinity;
 
   constructor(
     private readonly server: Server,
@@ -45,19 +47,11 @@ export class RescuedFiles {
     this.dataset = new DatasetWriter(server, persistence);
     server.closeListeners.push(() => this.tail?.close());
     server.config.follow(['dir'], () => void this.list());
-    let aofPosition = Infinity;
-    const hasFiles = (): boolean => server.persistenceStatus.rescuedFiles.length > 0;
     followFreeSpace(
       server,
       () => this.pathOf(''),
-      hasFiles,
-      (freeBytes) => {
-        // A full disk can end a server that appends to its AOF, so there must be room for the writes until the next reading.
-        const neededBytes = this.lastSnapshotBytes + Math.max(0, server.aofPosition - aofPosition);
-        aofPosition = server.aofPosition;
-        // A temporary file occupies the space that is kept for it.
-        this.release(freeBytes === null || persistence.temporaries.exist ? 0 : neededBytes - freeBytes);
-      },
+      () => server.persistenceStatus.rescuedFiles.length > 0,
+      (bytes) => this.keepRoom(bytes),
     );
   }
 
@@ -96,7 +90,7 @@ export class RescuedFiles {
       done(problem);
     });
     const name = { stem: this.pathOf(TAIL_STEMS[reason]), offset };
-    this.dataset.whenIdle(() =>
+    this.server.platform.timers.endOfTurn(() =>
       this.admitBeforeSync(reason, tail.sizeBytes, end, () => this.write(tail, name, end)),
     );
   }
@@ -221,6 +215,7 @@ export class RescuedFiles {
 
   /** The new file counts as the newest whatever its number is, and stays whatever its size is. */
   private applyLimit(newPath: string): void {
+    this.aofPosition = this.server.aofPosition;
     const files = this.list();
     const added = files.find(({ path }) => path === newPath);
     if (added?.kind.limit === undefined) return;
@@ -233,6 +228,15 @@ export class RescuedFiles {
       if (index + 1 >= count) this.delete(file, `the limit for such files is ${count}`);
       else if (totalBytes > bytes) this.delete(file, `the limit for such files is ${formatBytes(bytes)}`);
     }
+  }
+
+  /** A full disk can end a server that appends to its AOF, so there must also be room for the writes until the next reading. */
+  private keepRoom(freeBytes: number | null): void {
+    const { server, persistence } = this;
+    const neededBytes = this.lastSnapshotBytes + Math.max(0, server.aofPosition - this.aofPosition);
+    this.aofPosition = server.aofPosition;
+    // A temporary file occupies the space that is kept for it.
+    this.release(freeBytes === null || persistence.temporaries.exist ? 0 : neededBytes - freeBytes);
   }
 
   /** Deletes routine files, the least valuable first, until they have freed this much. Returns whether it has deleted any. */

@@ -1,18 +1,20 @@
 /** Lists the files in which servers keep data that they have discarded. They are no findings, because the group works without them. Pure. */
+import { addressIn } from '../../../client/printable-text.js';
+import type { Addressee } from './advice/advice-writer.js';
 import { serversOf, allServers, type AssessmentContext } from './findings/rule.js';
 import type { RescuedFileStatus } from './status.js';
+import type { Server, Topology } from './topology.js';
 
 const FILE = /^reason=([\w-]+),format=(\w+),bytes=(\d+),path=(.+)$/;
 
 export function rescuedFilesOf({ topology, adviceWriter }: AssessmentContext): RescuedFileStatus[] {
-  const { groups } = topology;
   const files = allServers(topology).flatMap((server) =>
     [...server.info].flatMap(([field, value]) => {
       const match = field.startsWith('rescued_file') ? FILE.exec(value) : null;
       if (match === null) return [];
       const [, reason, format, bytes, listedPath] = match;
       const path = listedPath.replaceAll('\\x2c', ',');
-      const master = (groups.find((group) => serversOf(group).includes(server)) ?? groups.at(0))?.master;
+      const master = masterOf(server, topology);
       const command =
         master === undefined || format === 'log'
           ? null
@@ -23,4 +25,12 @@ export function rescuedFilesOf({ topology, adviceWriter }: AssessmentContext): R
     }),
   );
   return files.toSorted((a, b) => Number(b.reason === 'lost') - Number(a.reason === 'lost'));
+}
+
+/** A replica may have been named without its master, and a cluster node may have left its shard. */
+function masterOf(server: Server, { groups }: Topology): Addressee | undefined {
+  const group = groups.find((each) => serversOf(each).includes(server));
+  if (group === undefined && server.info.has('master_host'))
+    return { address: addressIn(server.info, 'master_host', 'master_port') };
+  return (group ?? groups.at(0))?.master;
 }

@@ -23,7 +23,7 @@ function savedFiles(cluster: ClusterWorld): string[] {
 }
 
 test.each(['RESET', 'REPLICATE'])(
-  'CLUSTER %s waits until the last copy is saved, and old files are limited',
+  'CLUSTER %s waits until the last copy is saved, and keeps the files of earlier losses',
   (word) => {
     const cluster = withReplicatedKey();
     const { disk } = cluster.virtualWorld.host('r1-1');
@@ -41,6 +41,7 @@ test.each(['RESET', 'REPLICATE'])(
     expect(files.map((name) => name.split('-', 3).join('-'))).toEqual([
       'lost-data-10',
       'lost-data-11',
+      'lost-data-8',
       'lost-data-9',
       'replaced-data-1',
     ]);

@@ -69,6 +69,16 @@ describe('after a power failure', () => {
     expect(journalFiles()).toEqual(['appendonly.aof.journal-a.unused', 'appendonly.aof.journal-b.unused']);
   });
 
+  it('a journal that is set aside does not replace an earlier one', () => {
+    const server = withJournaledWrite();
+    losePower();
+    server.disk.put(`${PREFIX}.journal-b.unused`, 'earlier');
+    server.disk.put(INCREMENT, '*3\r\n$3\r\nSET\r\n$1\r\nx\r\n$1\r\n1\r\n');
+    expect(start().info('rescued_files')).toBe('3');
+    expect(server.file('journal-b.unused')).toBe('earlier');
+    expect(server.file('journal-a.unused-2') + server.file('journal-b.unused-2')).toContain('journaled');
+  });
+
   it('an older manifest does not cost the journal', () => {
     const server = start();
     const older = server.manifest;
