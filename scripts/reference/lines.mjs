@@ -232,6 +232,8 @@ export const LINES = {
       'during a full resynchronization: the share of the keys that has arrived, and the estimated time remaining, or -1',
     'aof_next_rewrite_size aof_disk_free_bytes':
       'the size at which the AOF is rewritten at the latest, or 0; the free space on its disk',
+    'rescued_files rescued_file*':
+      'the number of [rescued files](persistence.md#data-that-a-failover-discards), and the `reason`, `format`, `bytes` and `path` of each of the first 50; absent without any',
     replica_dataset:
       '`lost`, `missing`, `partial` or `unsynchronised`: the replica has [no complete dataset](persistence.md#a-replica-cannot-follow-its-master)',
     cluster_shard_elections:
