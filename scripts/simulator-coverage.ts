@@ -17,6 +17,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { program } from 'commander';
+import type * as NodePlatform from '#built/base/platform/node/index.js';
+import type * as Simulator from '#built/simulator/program.js';
 import { createNodeTerminal } from '#built/base/platform/node/terminal.js';
 import { root } from './build/dist.ts';
 import { javaScriptOf } from './build/simulator.ts';
@@ -99,12 +101,8 @@ function instrument(path: string): InstrumentedFile {
 
 async function simulate(): Promise<void> {
   const load = (path: string): Promise<unknown> => import(pathToFileURL(join(copy, 'dist', path)).href);
-  const { runSimulator } = (await load(
-    'simulator/program.js',
-  )) as typeof import('#built/simulator/program.js');
-  const { createNodePlatform } = (await load(
-    'base/platform/node/index.js',
-  )) as typeof import('#built/base/platform/node/index.js');
+  const { runSimulator } = (await load('simulator/program.js')) as typeof Simulator;
+  const { createNodePlatform } = (await load('base/platform/node/index.js')) as typeof NodePlatform;
   for (const batch of BATCHES) {
     const args = ['--kind', ...batch.split(' '), '--seeds', seeds, '--from', from, '--no-shrink'];
     let output = '';

@@ -2,10 +2,11 @@
  * Derives data modules from the server's command table, for the programs that must not load the engine: the proxy and
  * vedette-cli. In src/ each of these modules has only a declaration file. Needs the compiled modules.
  */
-import type { Command } from '../../src/engine/server/dispatch/command.js';
+import type * as Syntax from '#built/engine/commands/argument-syntax.js';
+import type { Command } from '#built/engine/server/dispatch/command.js';
 import { write } from './dist.ts';
 
-type Arguments = ReturnType<typeof import('#built/engine/commands/argument-syntax.js').argumentsOf>;
+type Arguments = ReturnType<typeof Syntax.argumentsOf>;
 type DataKind = 'read' | 'scan' | 'write' | 'blocking write';
 
 export async function writeCommandTables(): Promise<void> {
