@@ -92,7 +92,8 @@ testMutations([
   },
   {
     name: 'a master without an address is never suspected',
-    apply: () => patchPrivate(FailureDetector, (self) => self['check'], ignoreWithoutAddress),
+    apply: () =>
+      patchPrivate(FailureDetector, (self: FailureDetector) => self['check'], ignoreWithoutAddress),
     plan: masterWithNewId,
     rules: ['availability'],
   },

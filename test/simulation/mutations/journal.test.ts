@@ -130,7 +130,7 @@ testMutations([
       patchPrivate(
         AofAppender,
         (self) => self['syncFailed'],
-        () => (_file, _error, done) => done(null),
+        () => (_file, _error, done) => (done as Done)(null),
       ),
     plan: rebootAfterFailedSync(persistence),
     rules: RULES,

@@ -39,7 +39,7 @@ testMutations([
     apply: () =>
       all(
         forgetAddresses(),
-        patchPrivate(TrackedAddress, (self) => self['onResolved'], dropAddress),
+        patchPrivate(TrackedAddress, (self: TrackedAddress) => self['onResolved'], dropAddress),
         patchGetter(MonitoredMaster, 'isOnlyUnresolved', () => false),
       ),
     plan: (seed) => {

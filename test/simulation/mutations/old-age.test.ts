@@ -22,7 +22,12 @@ testMutations([
         'record',
         (record) =>
           function (this: LatencyHistogram, milliseconds, count) {
-            if (this.count === 0) overwrite(this, (self) => self['counts'], new Uint32Array(2048));
+            if (this.count === 0)
+              overwrite<LatencyHistogram, Float64Array | Uint32Array>(
+                this,
+                (self) => self['counts'],
+                new Uint32Array(2048),
+              );
             record.call(this, milliseconds, count);
           },
       ),
