@@ -7,7 +7,7 @@ const ROOT = resolve(import.meta.dirname, '../..');
 const ONE_FILE = [
   'node_modules/vitest/vitest.mjs',
   'run',
-  'test/unit/base/platform/local-certificates.test.ts',
+  'test/unit/base/platform/node/certificates/local-certificates.test.ts',
 ];
 const MISSING = 'Not run without openssl: 2 tests. To get it: apt-get install openssl';
 

@@ -16,34 +16,33 @@ const within = (directory: string, ...names: string[]): string[] =>
 /** Cheap units, and the main paths with real processes. */
 const SHORT = [
   'unit/',
-  ...within('unit/member', 'layout passwords'),
+  ...within('unit/member', 'decisions/cluster-shard-layout access/passwords'),
   ...within('integration', 'readme serve durable-failover cluster-discovery logins leftovers'),
 ];
 
 /** Units that run whole groups in virtual time, or much data. Each file that no name fits is in this suite too. */
 const CHANGE = [
+  ...within('unit', 'cluster/ proxy/ replication/ sentinel/ member/ instance/sessions/ operations/backup/'),
   ...within(
-    'unit',
-    'cluster/ proxy/ replication/ sentinel/ instance/sessions/ operations/backup/',
-    'apps/embedding/ engine/key-transfer/ instance/large-values/',
+    'unit/apps',
+    'embedding/ vedette/backup/point-in-time vedette/reshard/reshard vedette/verify/verify vedette/serve/local-identity',
   ),
-  ...within(
-    'unit',
-    'data/value-types/ data/keyspace/slot-index',
-    'engine/commands/forms-of-values base/resp/request-decoder',
-  ),
+  ...within('unit/base', 'resp/request-decoder config/directives/same-effect-from-file-and-config-set'),
   ...within('unit/client', 'discovery cluster-discovery'),
-  ...within('unit/operations/monitoring', 'clocks evidence small-disks load'),
-  ...within('unit/operations/monitoring', 'causes two-causes next-failure waiting-group safe-advice'),
+  ...within('unit/data', 'value-types/ keyspace/slot-index keyspace/store/large-byte-value.compaction'),
+  ...within('unit/engine', 'key-transfer/ scripting/large-scripts-and-values'),
+  ...within('unit/engine/commands', 'forms-of-values work-at-two-sizes'),
   ...within(
     'unit/engine/persistence',
-    'damaged-input aof/log-position rdb/round-trip snapshot/snapshot-walk',
+    'damaged-input aof/replication-offset-marks rdb/round-trip snapshot/snapshot-walk',
   ),
+  ...within('unit/engine/server', 'memory/active-expiry memory/compaction injection-by-peers'),
+  ...within('unit/instance', 'large-messages-in-reused-buffers large-values-in-shared-buffers'),
   ...within(
-    'unit',
-    'member/ engine/scripting/sizes engine/commands/growth/growth base/config/start-and-run-time',
+    'unit/operations/monitoring',
+    'findings-name-the-true-cause one-finding-per-cause two-causes waiting-group load/workload-reader',
+    'model/findings/clock-skew model/findings/low-disk-space model/predicted-next-failure model/advice/safe-advice',
   ),
-  ...within('unit/engine/server', 'active-expiry compaction peer-text'),
 ];
 
 export const GATE = ['short', 'change'];

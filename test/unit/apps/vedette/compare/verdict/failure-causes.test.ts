@@ -1,0 +1,268 @@
+/** From the observations of a trial to its verdict, its causes and their remedies. */
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import type { Limits } from '../../../../../../src/apps/vedette/compare/settings.js';
+import type { Observation } from '../../../../../../src/apps/vedette/compare/trial/observation.js';
+import {
+  PROXY,
+  type Operation,
+  type Outcome,
+} from '../../../../../../src/apps/vedette/compare/trial/operations.js';
+import { analyse } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
+import { findingsOf } from '../../../../../../src/apps/vedette/compare/verdict/failure-causes.js';
+import {
+  formatSettings,
+  MEASURED_LIBRARIES,
+} from '../../../../../../src/apps/vedette/compare/verdict/client-settings.js';
+import { remediesOf } from '../../../../../../src/apps/vedette/compare/verdict/suggested-fixes.js';
+import {
+  columnOf,
+  END_MS,
+  FAULT_MS,
+  NEW,
+  observationOf,
+  OLD,
+  programOf,
+  writesAround,
+} from '../../../../../support/comparison.js';
+
+const PROMOTED_MS = FAULT_MS + 1080;
+const REPAIR_MS = FAULT_MS + 2000;
+const LIMITS = { maxPause: 60_000, maxLost: 0, maxRepeated: 0 };
+
+const by = (server: string): Outcome => ({ kind: 'acknowledged', server, isStale: false });
+const refusal = (server: string, error: string): Outcome => ({ kind: 'failed', error, server });
+
+/** A write every 10 ms. From the fault on, the function gives its outcome, or null if it is not sent. */
+function writes(outcomeAt: (ms: number) => Outcome | null, command = 'INCR'): Operation[] {
+  return writesAround(0).flatMap((write) => {
+    const outcome = write.dueMs < FAULT_MS ? by(OLD) : outcomeAt(write.dueMs);
+    return outcome === null ? [] : { ...write, command, outcome };
+  });
+}
+
+const followed = writes((ms) => (ms < 2100 ? null : by(NEW)));
+const releasedByRepair = writes((ms) => (ms < REPAIR_MS ? null : by(NEW)));
+const waitingFor = (command: string) => [{ server: OLD, command, sentMs: FAULT_MS, isOperation: true }];
+const trialOf = (changes: Partial<Observation>) =>
+  analyse(observationOf('sentinel', { operations: followed, program: programOf(), ...changes }));
+const judge = (changes: Partial<Observation>, limits: Limits = {}) =>
+  findingsOf(trialOf(changes), { ...LIMITS, ...limits });
+const NO_FAILOVER = { events: [], operations: writes((ms) => (ms < 1500 ? null : by(OLD))) };
+
+test.each<[string, Partial<Observation>, string[], Limits?]>([
+  ['follows the failover', {}, []],
+  [
+    'waits for the former master until the fault ends',
+    { operations: releasedByRepair, unanswered: waitingFor('INCR') },
+    ['stuck'],
+  ],
+  [
+    'asks for the master, and does not use it',
+    { operations: releasedByRepair, program: programOf({}, [2500]) },
+    ['stuck'],
+  ],
+  [
+    'asks only before the promotion',
+    { operations: releasedByRepair, program: programOf({}, [1500]) },
+    ['never-asked'],
+  ],
+  ['keeps writing to the former master', { operations: writes(() => by(OLD)) }, ['former-master']],
+  ['has one consumer that waits for ever', { unanswered: waitingFor('BRPOP') }, ['stuck']],
+  ['has abandoned a command, and sent it to the new master', { unanswered: waitingFor('INCR') }, []],
+  [
+    'has one writer that stays with the former master',
+    {
+      operations: [
+        ...followed,
+        ...writes((ms) => (ms < REPAIR_MS ? null : refusal(OLD, 'READONLY')), 'LPUSH'),
+      ],
+    },
+    ['former-master'],
+  ],
+  [
+    'is refused by the new master',
+    { operations: writes((ms) => (ms < REPAIR_MS ? refusal(NEW, 'NOREPLICAS') : by(NEW))) },
+    ['refused'],
+  ],
+  [
+    'has a producer that dies, and a consumer that follows',
+    { operations: [...followed, ...writes(() => null, 'LPUSH')] },
+    ['stuck'],
+  ],
+  [
+    'has a producer that dies of a restart',
+    {
+      ...NO_FAILOVER,
+      fault: 'restart',
+      restoredMs: 1500,
+      operations: [...NO_FAILOVER.operations, ...writes(() => null, 'LPUSH')],
+    },
+    ['stuck'],
+  ],
+  [
+    'has sent a command only at its start',
+    { operations: [...followed, ...writes(() => null, 'LPUSH').slice(0, 50)] },
+    [],
+  ],
+  [
+    'has a producer that follows late',
+    { operations: [...followed, ...writes((ms) => (ms < 3500 ? null : by(NEW)), 'LPUSH')], repairMs: END_MS },
+    ['slow-client'],
+    { maxPause: 2000 },
+  ],
+  ['writes through a proxy', { operations: writes((ms) => (ms < 2100 ? null : by(PROXY))) }, []],
+  [
+    'exits with 0 instead of following',
+    { operations: writes(() => null), program: programOf({ exitStatus: 0, hasExitedEarly: true }) },
+    ['exited'],
+  ],
+  [
+    'finishes its work after the failover',
+    { program: programOf({ exitStatus: 0, hasExitedEarly: true }) },
+    [],
+  ],
+  ['fails when it is stopped', { program: programOf({ exitStatus: 1 }) }, ['exited']],
+  ['gets no new master', NO_FAILOVER, ['no-failover']],
+  [
+    'never writes after a restart',
+    { fault: 'restart', events: [], restoredMs: 1500, operations: writes(() => null) },
+    ['stuck'],
+  ],
+  ['repeats a write', { repeats: { count: 1 } }, ['repeated']],
+  ['may repeat a write', { repeats: { count: 1 } }, [], { maxRepeated: 1 }],
+  [
+    'has writes that cannot be checked',
+    { unchecked: { unpaired: 2 }, program: programOf({ uncheckedWrites: 2 }) },
+    ['unchecked'],
+  ],
+  ['fails its check', { check: { exitStatus: 3, output: '' } }, ['check']],
+  ['reaches its limits', { lostWrites: [99] }, [], { maxPause: 1110, maxLost: 1, maxFailed: 0 }],
+  ['waits for slow servers', {}, ['slow-servers'], { maxPause: 1000 }],
+  [
+    'follows late',
+    { operations: writes((ms) => (ms < 3500 ? null : by(NEW))), repairMs: END_MS },
+    ['slow-client'],
+    { maxPause: 2000 },
+  ],
+  ['gets errors', { operations: writesAround(2100) }, ['errors'], { maxFailed: 109 }],
+])('a program that %s', (_title, changes, causes, limits) => {
+  expect(judge(changes, limits).map(({ cause }) => cause)).toEqual(causes);
+});
+
+test('the writes that a stuck program loses on the returned master belong to that cause', () => {
+  const operations = writes((ms) => (ms < REPAIR_MS ? null : by(OLD)));
+  const findings = judge({ operations, unanswered: waitingFor('INCR'), lostWrites: [300, 301] });
+  expect(findings.map(({ cause }) => cause)).toEqual(['stuck', 'stuck']);
+  expect(findings[1].evidence).toMatch(/2 writes were lost that the former master had acknowledged/);
+});
+
+test('a writer that dies is found beside another one with the same command', () => {
+  const to = (keyPrefix: string, all: Operation[]) => all.map((write) => ({ ...write, keyPrefix }));
+  const [finding] = judge({
+    operations: [
+      ...to('heartbeat', followed),
+      ...to(
+        'payments',
+        writes(() => null),
+      ),
+    ],
+  });
+  expect(finding).toMatchObject({ cause: 'stuck', evidence: expect.stringContaining('INCR payments') });
+});
+
+test('a write that was not sent again after the fault is named', () => {
+  const once = { ...followed[0], command: 'SET', keyPrefix: 'audit' };
+  expect(trialOf({ operations: [once, ...followed] }).evidence.notRepeated).toEqual(['SET audit']);
+});
+
+test("a program's own interval is no pause", () => {
+  const operations = followed.filter(({ dueMs }) => [500, 2200, 3900].includes(dueMs));
+  expect(judge({ operations }, { maxPause: 1000 })).toEqual([]);
+});
+
+test("the servers' time ends with the promotion, or with their last refusal", () => {
+  expect(trialOf({ operations: releasedByRepair }).evidence).toMatchObject({
+    serversMs: 1080,
+    clientMs: 921,
+  });
+  const operations = writes((ms) => (ms < 2500 ? refusal(NEW, 'CLUSTERDOWN') : by(NEW)));
+  expect(trialOf({ operations }).evidence).toMatchObject({ serversMs: 1491, clientMs: 10 });
+  const power = { ...NO_FAILOVER, fault: 'power', restoredMs: REPAIR_MS } as const;
+  expect(trialOf(power).evidence).toMatchObject({ serversMs: 501, clientMs: 0 });
+});
+
+test.each<[string, Partial<Observation>, object]>([
+  [
+    'before and after a promotion',
+    { operations: writes(() => by(OLD)), lostWrites: [99, 150, PROMOTED_MS / 10 + 1] },
+    { unreplicated: 2, 'former-master': 1 },
+  ],
+  [
+    'in a restart',
+    { ...NO_FAILOVER, fault: 'restart', restoredMs: 1500, lostWrites: [0, 1] },
+    { 'empty-restart': 2 },
+  ],
+  [
+    'in a restart that a promotion follows',
+    { fault: 'restart', restoredMs: 1500, lostWrites: [0, 1] },
+    { 'empty-restart': 2 },
+  ],
+  [
+    'by a restarted master before it is replaced',
+    {
+      fault: 'restart',
+      restoredMs: 1500,
+      operations: writes((ms) => by(ms < 2100 ? OLD : NEW)),
+      lostWrites: [160],
+    },
+    { 'empty-restart': 1 },
+  ],
+  ['in a kill without a failover', { ...NO_FAILOVER, lostWrites: [0] }, { 'empty-restart': 1 }],
+  ['just before a restart', { fault: 'restart', restoredMs: 1500, lostWrites: [99] }, { unreplicated: 1 }],
+  [
+    'in a power failure',
+    { ...NO_FAILOVER, fault: 'power', restoredMs: 1500, lostWrites: [98, 99] },
+    { power: 2 },
+  ],
+])('writes that are lost %s are attributed', (_title, changes, lost) => {
+  expect(trialOf(changes).evidence.lost).toEqual(lost);
+});
+
+test('a failure names the line that has caused it, and the reason why writes were not checked', () => {
+  expect(judge({ ...NO_FAILOVER, blockingLines: ['redis.conf, line 3: no.'] })[0].evidence).toContain(
+    'redis.conf, line 3',
+  );
+  expect(
+    judge({ unchecked: { evicted: 2 }, program: programOf({ uncheckedWrites: 2 }) })[0].evidence,
+  ).toMatch(/2 writes.*because.*evicted/);
+});
+
+describe('the settings of a library', () => {
+  test.each([
+    ['ioredis(bullmq_v6)', '6.2.0', 'sentinel', /ioredis with Sentinel, set `socketTimeout: 1000`/],
+    ['node-redis', '5.1.0', 'cluster', /no measured setting helps/],
+    ['node-redis', '7.0.0', 'cluster', /topologyRefreshOnReconnectionAttemptStrategy: 100/],
+    ['unknown', '1', 'sentinel', /^Give every connection a read timeout/],
+  ] as const)('come first among the remedies for %s %s with %s', (name, version, mode, text) => {
+    const trial = trialOf({
+      operations: releasedByRepair,
+      unanswered: waitingFor('INCR'),
+      program: programOf({ libraries: [{ name, version }] }),
+    });
+    expect(remediesOf('stuck', columnOf(mode, [trial]), trial)[0]).toMatch(text);
+  });
+
+  test('are those of the measured table, with its results', () => {
+    const rows = readFileSync('docs/reference/clients.md', 'utf8').split('\n');
+    for (const library of MEASURED_LIBRARIES) {
+      for (const [title, setup] of Object.entries({ Sentinel: library.sentinel, Cluster: library.cluster })) {
+        if (setup === undefined) continue;
+        const settings = setup.settings === undefined ? 'defaults' : `\`${formatSettings(setup.settings)}\``;
+        const start = `| ${library.name} ${library.version} | ${title} | ${settings} |`;
+        const row = rows.find((line) => line.startsWith(start));
+        expect([start, row?.includes('**')]).toEqual([start, !setup.follows]);
+      }
+    }
+  });
+});

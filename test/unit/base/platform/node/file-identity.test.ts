@@ -1,0 +1,31 @@
+/** A real file or folder is told from its copies. */
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { createNodePlatform } from '../../../../../src/base/platform/node/index.js';
+
+const { disk } = createNodePlatform();
+let root = '';
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'vedette-identity-'));
+  mkdirSync(join(root, 'folder'));
+});
+
+afterEach(() => rmSync(root, { recursive: true }));
+
+test('a folder keeps its identity over writes and a rename, and its copy has another one', () => {
+  const before = disk.identitySync(join(root, 'folder'));
+  writeFileSync(join(root, 'folder/file'), 'text');
+  renameSync(join(root, 'folder'), join(root, 'moved'));
+  cpSync(join(root, 'moved'), join(root, 'folder'), { recursive: true });
+  expect(disk.identitySync(join(root, 'moved'))).toMatchObject({ id: before!.id, cacheId: before!.cacheId });
+  expect(disk.identitySync(join(root, 'folder'))!.id).not.toBe(before!.id);
+  expect(disk.identitySync(join(root, 'missing'))).toBeNull();
+});
+
+// Other systems do not tell the boot.
+test.skipIf(process.platform !== 'linux')('on Linux the cache is that of this boot', () => {
+  expect(disk.identitySync(root)!.cacheId).toMatch(/^[0-9a-f-]{36}:/);
+});
