@@ -97,7 +97,7 @@ export const PARTS = {
   // The packed package, other releases of Node, the workflow.
   installs: within(
     'integration',
-    'package arguments node-releases oldest-node code-cache workflow missing-programs',
+    'package git-install arguments node-releases oldest-node code-cache workflow missing-programs',
   ),
 };
 
