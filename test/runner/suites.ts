@@ -62,28 +62,44 @@ export const PARTS = {
   procedures: within(
     'integration',
     'serve-procedures serve-containers serve-slips serve-clients majority load',
+    'serve-overload gray-faults mounted-files',
   ),
   // Real processes among stock servers and client libraries, through restarts and renewed certificates.
   interoperability: within(
     'integration',
     'interoperability cluster-migration cluster-dialects listpack-borders',
     'sentinel-libraries script-clients log-resumption tls-renewal',
+    'cluster-clients cluster-mixed sentinel-clients resp3-clients newer-files',
+    'tls-authority-directory tls-intermediate tls-migrate',
   ),
-  // `vedette status` names each mistake of a catalogue, with real processes of Redis 8.8 and of Vedette, and the dashboard each fault.
-  mistakes: [...within('integration/mistakes', 'redis vedette'), 'integration/dashboard-faults'],
+  // Real proxies with links that break at random bytes, blocked readers, many clients, and stock servers.
+  proxies: within('integration/proxy', 'blocked-readers random-commands shared-link stock-writers two-names'),
+  // `vedette status` names each mistake of a catalogue, with real processes of Redis 8.8 and of Vedette, and the dashboard and
+  // the alerts each fault.
+  mistakes: within(
+    'integration',
+    'mistakes/ verdict-with-stock prometheus dashboard-faults dashboard-connection',
+  ),
   // Restores, MinIO and the faults of other providers, and a careless operator in virtual time.
-  backups: ['simulation/backups/', ...within('integration/backup', 'drill places providers restore whole')],
+  backups: [
+    'simulation/backups/',
+    ...within('integration/backup', 'drill following places providers restore whole'),
+  ],
   // `vedette migrate` from Redis, Valkey and Vedette, with a kill in each step.
   migrations: [
     ...within('simulation/migration', 'migration datasets fence served-groups'),
-    ...within('integration/migration', 'steps sharding other-sources old-redis managed-services'),
+    ...within('integration/migration', 'safety steps sharding other-sources old-redis managed-services'),
   ],
-  // Further cases of `up`, `control`, `compare` and the cluster manager.
-  tools: within(
-    'integration',
-    'compare-faults up-directory up-tls tls-topologies cluster-topology cluster-cli-fix',
-    'control-topologies compare-programs compare-remedies blocking-lines',
-  ),
+  // Further cases of `up`, `control`, `compare`, `vedette-cli` and the cluster manager.
+  tools: [
+    ...within(
+      'integration',
+      'up-directory up-end up-serve up-tls tls-topologies cluster-topology durable-topologies topology-proxy',
+      'control-topologies compare-exec compare-faults compare-programs compare-remedies blocking-lines',
+      'cli-timeout cluster-cli-data cluster-cli-fix cluster-cli-hidden-keys cluster-cli-moves',
+    ),
+    ...within('differential', 'cli-modes cli-redirections cli-terminal cluster-cli'),
+  ],
   // The commands of the manual, as written.
   guides: [
     'simulation/guide',
@@ -91,7 +107,7 @@ export const PARTS = {
       'integration',
       'cli-guide cluster-guide discovery-guide durability-guide moving-guide operating-guide persistence-guide',
       'production-guide sentinel-guide serve-guides service-guide tls-guide upgrade-guide',
-      'guides guards cluster-procedures durability-procedures own-application-guide data-loss-table',
+      'guides guards sharding cluster-procedures durability-procedures own-application-guide data-loss-table',
     ),
   ],
   // The packed package, other releases of Node, the workflow.

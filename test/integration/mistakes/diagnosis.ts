@@ -13,9 +13,9 @@ const SETTLING = { timeout: 30_000, interval: 1000 };
 /** The advice that any deployment on one host without persistence gets. */
 const OF_TEST_SETUP = /^(All voters are on|A master has neither persistence|The number of voters is even)/;
 
-export function testMistakes(product: 'redis8' | 'vedette', names: readonly string[]): void {
+export function testMistakes(product: 'redis8' | 'vedette'): void {
   // The tests mostly wait for the timers of sentinels.
-  test.concurrent.for(names)(
+  test.concurrent.for(Object.keys(MISTAKES))(
     `${product}: the status names the cause if %s`,
     { timeout: 120_000 },
     async (name, { expect, onTestFinished }) => {

@@ -1,5 +1,4 @@
 /** The whole catalogue of mistakes with Vedette. */
-import { MISTAKES } from './catalogue.js';
 import { testMistakes } from './diagnosis.js';
 
-testMistakes('vedette', Object.keys(MISTAKES));
+testMistakes('vedette');
