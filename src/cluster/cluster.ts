@@ -15,7 +15,7 @@ import { Bus, type BusHandler } from './bus/bus.js';
 import type { BusLink } from './bus/link.js';
 import { BusListeners } from './bus/bus-listeners.js';
 import type { ClusterActions } from './cluster-actions.js';
-import type { FailoverEventPublisher } from './failover-event-publisher.js';
+import { peerAndMaster, type FailoverEventPublisher } from './failover-event-publisher.js';
 import type { DatasetLineage } from './dataset-lineage.js';
 import { NodeContext } from './node-context.js';
 import { createNodeComponents, type NodeComponents } from './node-components.js';
@@ -160,11 +160,10 @@ export class Cluster implements BusHandler {
     this.replication.clusterNode = {
       id: () => this.view.myself.id,
       identifyMaster: (id) => this.components.role.identifyMaster(id),
-      masterId: () => this.view.myself.master?.id ?? '',
       hasOtherShardData: () => this.view.datasetShardId !== null,
-      failoverProspect: () => {
-        const { master, neverFailsOver } = this.view.myself;
-        return neverFailsOver || master === null || master.slots.size === 0 ? 'impossible' : 'possible';
+      onMasterRefused: () => {
+        this.events.publish({ kind: 'master-refused', ...peerAndMaster(this.view.myself) });
+        scheduler.wake();
       },
       follow: (leader) => this.components.shardRole.followAddress(leader),
       promote: () => this.components.shardRole.promote(),

@@ -13,7 +13,7 @@ export class FailoverEligibility {
     private readonly context: NodeContext,
     private readonly lineage: DatasetLineage,
     private readonly group: DurableGroup,
-    private readonly guard: Pick<DataLossGuard, 'isRefusing' | 'isOn'>,
+    private readonly guard: Pick<DataLossGuard, 'isRefusing'>,
     /** Whether the shard holds keys of slots that it is about to own. */
     private readonly isImporting: () => boolean,
   ) {}
@@ -51,7 +51,6 @@ export class FailoverEligibility {
     const { values, nodeTimeoutMs } = context;
     const factor = values['cluster-replica-validity-factor'];
     const hasData = lineage.offset > 0;
-    if (!hasData && this.guard.isOn) return { kind: 'never-synchronised' };
     if (factor === 0) return hasData || !this.isDataElsewhere(master) ? null : { kind: 'without-data' };
     const { ageMs } = lineage;
     if (!hasData || ageMs === null) return { kind: 'never-synchronised' };

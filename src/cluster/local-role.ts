@@ -59,7 +59,7 @@ export class LocalRole {
     if (lineage.beforeFollowing(master)) {
       this.forgetShard();
       if (replication.role?.link.isUp === true && myself.master?.health === 'alive')
-        replication.guard.onLeftLiveMaster();
+        replication.guard.asynchronous.onLeftLiveMaster();
     }
     if (myself.isMaster) {
       myself.role = 'replica';
@@ -89,12 +89,9 @@ export class LocalRole {
     return true;
   }
 
-  /**
-   * Called when an operator repeats CLUSTER REPLICATE. A replica that has halted at a command, or is refusing its master, resumes
-   * replication.
-   */
+  /** Called when an operator repeats CLUSTER REPLICATE. A replica that has halted at a command resumes replication. */
   synchroniseAgain(): void {
-    this.dependencies.replication.synchroniseAgain();
+    this.dependencies.replication.role?.synchroniseAgain();
   }
 
   /**

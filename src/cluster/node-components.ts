@@ -8,7 +8,7 @@ import type { ClusterActions } from './cluster-actions.js';
 import { DeadMasterDetector } from './dead-master-detector.js';
 import { ElectionAttempt } from './election-attempt.js';
 import { FailoverEligibility } from './failover-eligibility.js';
-import { FailoverEventPublisher, peerAndMaster } from './failover-event-publisher.js';
+import { FailoverEventPublisher } from './failover-event-publisher.js';
 import { FailureDetector } from './failure-detector.js';
 import { LosslessFailoverCheck } from './lossless-failover-check.js';
 import { SlotMoveCommitWaiter } from './slot-move-commit-waiter.js';
@@ -258,10 +258,6 @@ export function createNodeComponents(foundation: NodeFoundation) {
     manualFailover,
     scheduler,
   });
-  replication.guard.onRefused = () => {
-    events.publish({ kind: 'master-refused', ...peerAndMaster(context.view.myself) });
-    scheduler.wake();
-  };
   role.onTakeOver = (hasShardData) => slotMigrations.takeOver(hasShardData);
   ownership.hasGranted = () => slotMigrations.hasGranted;
   manualFailover.isBlocked = () => slotMigrations.hasGranted;

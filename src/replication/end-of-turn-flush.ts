@@ -70,6 +70,7 @@ export class EndOfTurnFlush {
     replication.backpressure.update();
     if (this.hasNewStreamBytes) {
       this.hasNewStreamBytes = false;
+      replication.guard.dataset.trackChanges();
       replication.batches.feed(acknowledged.lateReplyMs);
     }
     // A replica of a durable group acknowledges now, because its master's clients wait for that.

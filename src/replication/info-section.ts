@@ -5,6 +5,7 @@ import type { Server } from '../engine/server/server.js';
 import { writeGroupFields } from './group/group-info-fields.js';
 import { NO_REPLICATION_ID } from './ids-and-offsets.js';
 import { formatHistories } from './dataset/histories.js';
+import { formatStart, START_FIELD } from './dataset/server-facts.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import { lagSeconds } from './master/replicas.js';
 import type { Replication } from './replication.js';
@@ -39,7 +40,7 @@ export function writeReplicationFields(info: InfoWriter, server: Server, replica
   if (role !== null) writeReplicaFields(info, server, role, replication);
   else if (replicaof !== null) writeStartingReplicaFields(info, server, replicaof);
   // Sentinels replace a master that its replicas refuse.
-  if (role !== null && replication.guard.isOn) {
+  if (role !== null && replication.guard.checksMaster) {
     info.field('empty_master', replication.guard.isRefusing ? 'refused' : 'none');
     const { blockage } = replication.guard;
     if (blockage !== null) {
@@ -51,6 +52,8 @@ export function writeReplicationFields(info: InfoWriter, server: Server, replica
   info.field('master_failover_state', replication.failover.stateName);
   writeHistory(info, server, replication);
   if (server.config.values['data-loss-guards']) info.field('data_loss_guards', 'yes');
+  const start = replication.guard.master.facts;
+  if (start !== null && replication.guard.checksMaster) info.field(START_FIELD, formatStart(start));
   const zone = server.config.values['availability-zone'];
   if (zone !== '') info.field('availability_zone', zone);
 }
@@ -129,7 +132,8 @@ function writeReplicas(info: InfoWriter, server: Server, replication: Replicatio
         `offset=${session.ackOffset},lag=${lag}`,
     );
   }
-  for (const { address, port } of replication.reports.refusingReplicas()) {
+  for (const { runId, address, port } of replication.guard.master.refusingReplicas) {
+    if (replicas.list.some(({ options }) => options.runId === runId)) continue;
     info.field(`slave${index++}`, `ip=${listedValue(address)},port=${port},state=refusing,offset=0,lag=0`);
   }
 }

@@ -43,8 +43,7 @@ import { forksOf } from './ids-and-offsets.js';
 import { replicationMemory } from './replication-memory.js';
 import { replicationSection } from './info-section.js';
 import { DataLossGuard } from './data-loss-guard/data-loss-guard.js';
-import { DatasetReportService } from './data-loss-guard/dataset-report-service.js';
-import type { Assignment } from './data-loss-guard/resync-safety-verdict.js';
+import type { Assignment } from './data-loss-guard/resync-verdict.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import type { ReplconfOptions } from './master/replica-session.js';
 import { Replicas } from './master/replicas.js';
@@ -91,7 +90,6 @@ export class Replication {
   readonly acknowledged: WriteQuorumWait;
   readonly backpressure: Backpressure;
   readonly consistency: Consistency;
-  readonly reports: DatasetReportService;
   readonly guard: DataLossGuard;
 
   readonly aof: Persistence['aof'];
@@ -124,14 +122,18 @@ export class Replication {
       persistence,
       history: this.history,
       diskBacklog: this.diskBacklog,
-      announcement: () => announcement,
-      shard: () => this.clusterNode,
+      replicas: this.replicas,
+      sentinels: () => announcement.sentinels,
+      hasOtherShardData: () => this.clusterNode?.hasOtherShardData() === true,
+      onRefused: () => {
+        announceChange(server.pubsub);
+        this.clusterNode?.onMasterRefused();
+      },
       isDurable: () => this.group.isEnabled,
       unloadedPosition: () => this.rewind.unloadedPosition,
       onIdle: () => this.role?.link.retryNow(),
       reconnect: () => this.role?.link.reconnect(),
     });
-    this.reports = new DatasetReportService(server, persistence, this.history, this.replicas, this.guard);
     this.serverRole = new ServerRole({
       server,
       persistence,
@@ -222,7 +224,7 @@ export class Replication {
 
   /** Whether this cluster node may give up the data of its shard now. If not, it is saving them to a file. */
   mayLeaveShard(): boolean {
-    return this.guard.allowsLeaving(this.role?.link.isUp === true);
+    return this.guard.durable.allowsLeaving(this.role?.link.isUp === true);
   }
 
   /** Null when no replica could resume from a snapshot taken now. */
@@ -264,23 +266,17 @@ export class Replication {
   writesEnd(maxHistories: number): HistoryEnd | null {
     const { history, acknowledged } = this;
     // Inside a transaction the dataset has writes that are not in the stream yet.
-    const changedUpTo = this.server.propagation.isEmpty ? this.guard.dataset.lastChangeOffset : null;
-    if (changedUpTo === null) return null;
+    const lastWrite = this.server.propagation.isEmpty ? this.guard.dataset.writesEnd : null;
+    if (lastWrite === null) return null;
     const isConfirmed = this.group.machine.leader?.isEstablished === true && acknowledged.reachedOffset > 0;
     const end =
-      1 + Math.min(changedUpTo, history.offset, isConfirmed ? acknowledged.reachedOffset : Infinity);
+      1 + Math.min(lastWrite.end - 1, history.offset, isConfirmed ? acknowledged.reachedOffset : Infinity);
     const resumable = history.lineage.slice(0, Math.min(maxHistories, 1 + forksOf(history.identity).length));
     return { replid: (resumable.findLast((each) => each.end >= end) ?? resumable[0]).replid, end };
   }
 
   follow(target: FailoverTarget, assignment: Assignment = 'failover'): void {
     this.serverRole.follow(target, assignment);
-  }
-
-  /** An operator has named the present master again. Returns false, and does nothing, unless the replica is stuck. */
-  synchroniseAgain(): boolean {
-    const hasOverridden = this.guard.override();
-    return this.role?.synchroniseAgain() === true || hasOverridden;
   }
 
   promote(): void {
@@ -318,7 +314,6 @@ export class Replication {
    * @param facts the replication fields of the snapshot or log; null without them
    */
   start(facts: SnapshotFacts | null): void {
-    this.reports.onStarted();
     const { loadedEnding, lastLoadedPosition, isLoadedAhead } = this.aof;
     const known = this.serverRole.begin(facts) ?? lastLoadedPosition;
     this.group.start(known && datasetAt(known, loadedEnding ?? 'mark', isLoadedAhead));

@@ -15,8 +15,8 @@ import { FormerMasterClients } from './group/former-master-clients.js';
 import { groupIntroduction } from './group/replconf-handlers.js';
 import type { History } from './history.js';
 import { NO_REPLICATION_ID, parseReplicationId, toOffset, type Offset } from './ids-and-offsets.js';
-import type { DataLossGuard, ShardFacts } from './data-loss-guard/data-loss-guard.js';
-import type { Assignment } from './data-loss-guard/resync-safety-verdict.js';
+import type { DataLossGuard } from './data-loss-guard/data-loss-guard.js';
+import type { Assignment } from './data-loss-guard/resync-verdict.js';
 import type { Replicas } from './master/replicas.js';
 import type { MasterIdentity } from './replica/handshake.js';
 import { beginLoadAsConfigured } from './replica/snapshot-load-method.js';
@@ -46,7 +46,10 @@ export type DatasetDefect = 'lost' | 'missing' | 'partial' | 'unsynchronised';
 const REJOIN_TIMEOUT_MS = 10_000;
 
 /** This server as a node of a cluster, where an address may lead to another node than the master. */
-export interface ClusterNode extends ShardFacts {
+export interface ClusterNode {
+  /** The dataset is that of a shard which this node has left. */
+  readonly hasOtherShardData: () => boolean;
+  readonly onMasterRefused: () => void;
   readonly id: () => string;
   readonly identifyMaster: (id: string) => MasterIdentity;
   /** Apply the result of a shard's own election, which changes the node's role in the cluster too. */
@@ -231,7 +234,7 @@ export class ServerRole {
     if ((group().isEnabled || persistence.aof.isOpen) && this.replicaRole.currentResumePoint !== null)
       history.keepBacklog();
     this.replicaRole = null;
-    this.context.guard.onPromoted();
+    this.context.guard.asynchronous.onPromoted();
     this.acceptDataset();
     history.promote();
     const { replid, previous } = history.identity;
@@ -272,7 +275,7 @@ export class ServerRole {
     const saved = facts?.replication ?? null;
     const replid = saved === null ? null : parseReplicationId(saved.id);
     if (facts === null || saved === null || replid === null) {
-      this.context.guard.onStarted(false);
+      this.context.guard.onStarted();
       if (target !== null) this.startRole(target, null);
       return null;
     }
@@ -283,12 +286,12 @@ export class ServerRole {
     if (target !== null) {
       history.resumeLoaded(replid, offset);
       server.replicationOffset = offset;
-      this.context.guard.onStarted(true);
+      this.context.guard.onStarted();
       this.startRole(target, { databaseIndex: facts.streamDatabase });
       return position;
     }
     history.continueLoaded(replid, offset, facts.streamDatabase);
-    this.context.guard.onStarted(true);
+    this.context.guard.onStarted();
     this.watchLoadedDataset();
     this.effects.updateSink();
     // Replicas that resume still have these keys.

@@ -1,4 +1,4 @@
-/** Detects two common mistakes in `sentinel.conf`: a loopback address for the master, and generated lines from another machine. */
+/** Warns of common mistakes: a loopback address for the master, generated lines from another machine, and a master without a sync delay. */
 import { isLocalMachineHost } from '../base/platform/ip-address.js';
 import type { Hello } from './hello-message.js';
 import { joinHostPort } from './instances/address.js';
@@ -11,7 +11,7 @@ import type { Sentinel } from './sentinel.js';
 
 export type MistakesContext = Pick<
   Sentinel,
-  'announcedPort' | 'log' | 'myId' | 'nowMs' | 'options' | 'periods' | 'processId'
+  'announcedPort' | 'hasGuards' | 'log' | 'myId' | 'nowMs' | 'options' | 'periods' | 'processId'
 >;
 
 /** A limit is needed because hellos are not authenticated, and may name any number of addresses. */
@@ -86,7 +86,15 @@ export class ConfigurationMistakes {
   }
 
   /** Called with each INFO of a master. A master with known replicas is skipped, because it has been a master and was only demoted. */
-  checkMaster({ name, address, replicas }: MonitoredMaster, { masterHost, masterPort }: InfoReport): void {
+  checkMaster(
+    { name, address, replicas }: MonitoredMaster,
+    { masterHost, masterPort, version }: InfoReport,
+  ): void {
+    if (this.sentinel.hasGuards && replicas.size > 0 && parseInt(version) < 7)
+      this.#warn(
+        `The master ${name} runs Redis ${version}, where 'repl-diskless-sync' is off by default. Make sure that all servers have it on, ` +
+          'or their replicas can copy a master that restarts empty before the sentinels replace it.',
+      );
     if (masterHost === null || masterPort === null || replicas.size > 0) return;
     if (!isLoopback(address) || isLocalMachineHost(masterHost)) return;
     this.#warn(

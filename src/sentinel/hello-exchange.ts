@@ -8,7 +8,7 @@ import type { User } from '../engine/server/acl/user.js';
 import { HELLO_CHANNEL } from '../engine/server/hello-channel.js';
 import { formatHello, parseHello, type Hello } from './hello-message.js';
 import { addressOf, announcedHost, sameAddress, withIp, type InstanceAddress } from './instances/address.js';
-import type { WatchedInstance } from './instances/instance.js';
+import { groupOf, type WatchedInstance } from './instances/instance.js';
 import { isRemote } from './instances/loopback.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer, PeerTrust } from './instances/peer.js';
@@ -127,9 +127,12 @@ export class HelloExchange {
       this.sentinel.mistakes.checkHello(hello);
       return;
     }
-    if ('server' in source && !this.sentinel.historyChecks.onHello(source.server, hello)) return;
     const master = this.sentinel.masters.get(hello.masterName);
-    if (master === undefined || this.#isFromPredecessor(hello)) return;
+    if (master === undefined) return;
+    const isNewInGroup =
+      'server' in source && groupOf(source.server) === master && !master.peers.has(hello.runId);
+    if (isNewInGroup && !this.sentinel.historyChecks.carriesHellos(source.server)) return;
+    if (this.#isFromPredecessor(hello)) return;
     const { resolver } = this.sentinel;
     const sender = resolver.known(hello.host, hello.port);
     const known = master.peers.get(hello.runId);

@@ -38,7 +38,6 @@ import { ConfigurationMistakes } from './configuration-mistakes.js';
 import { SentinelEventPublisher } from './event-publisher.js';
 import { FailoverRunner } from './failover/failover-runner.js';
 import { GROUP_CHANGED } from './hello-message.js';
-import { GroupDatasetHistory } from './history/group-dataset-history.js';
 import { DatasetHistoryChecks } from './history/dataset-history-checks.js';
 import { DatasetHistoryStore } from './history/dataset-history-store.js';
 import { HelloExchange } from './hello-exchange.js';
@@ -305,7 +304,6 @@ export class Sentinel implements InstanceWatcher {
     } else {
       instance.pendingInfoCount = 0;
       instance.identifiedSinceMs = null;
-      if (instance.role === 'master') instance.history.lastSeenMs = instance.link.suspicion.lastReplyMs;
       this.reports.requestInfo(instance);
     }
   }
@@ -376,6 +374,7 @@ export class Sentinel implements InstanceWatcher {
   /** The name must not be in use. */
   monitor(name: string, address: InstanceAddress, settings: MasterSettings): MonitoredMaster {
     const master = this.#addMaster(name, address, settings);
+    this.historyStore.onMonitored(master);
     this.#publishMonitoring(master);
     return master;
   }
@@ -386,6 +385,7 @@ export class Sentinel implements InstanceWatcher {
     this.masters.delete(master.name);
     this.ledger.drop(master.name);
     this.formerMasters.add(master.name);
+    this.historyStore.onRemoved(master);
   }
 
   /** Removes replicas, sentinels and state of the matching masters. Returns the number of masters. */
@@ -481,8 +481,7 @@ export class Sentinel implements InstanceWatcher {
     master.infoText = '';
     master.durable = null;
     master.dataset = null;
-    master.record = null;
-    master.history = new GroupDatasetHistory();
+    master.forgetDataLoss();
     master.reportedRole = 'master';
     master.reportedRoleSinceMs = this.nowMs();
     master.rebootedSinceMs = null;

@@ -43,7 +43,7 @@ export class ScriptedMaster {
           ['PING', '+PONG\r\n'],
           ['listening-port', '+OK\r\n'],
           ['capa\r\n$3\r\neof', '+OK\r\n'],
-          ['dataset-origin', '-ERR Unrecognized REPLCONF option: dataset-origin\r\n'],
+          ['dataset', '-ERR Unrecognized REPLCONF option: dataset\r\n'],
           ['INFO', '-NOPERM this user has no permissions to run the command\r\n'],
           ['PSYNC', null],
         ] as const) {

@@ -24,6 +24,8 @@ export class PersistenceStatus {
   loading: LoadingProgress | null = null;
   /** Whether a replica has discarded its keys and has not loaded new ones. Its files must then not be replaced. */
   isDatasetLost = false;
+  /** Whether a restarted master withholds its dataset, because it may lack writes. Clients wait for that as for a load. */
+  isDatasetInDoubt = false;
   saveKeysProcessed = 0;
   saveKeysTotal = 0;
   /** Memory of the old values that the running save, and the last one, kept because the keys changed. */

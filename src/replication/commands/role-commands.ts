@@ -65,10 +65,8 @@ function doReplicaOf(replication: Replication, client: Client, args: string[]): 
   const port = integerInRange(client, portText, 0, PORT_MAX, 'ERR Invalid master port');
   if (Number.isNaN(port)) return;
   const link = replication.role?.link;
-  const isAutomatic = isSentinel(client);
   if (link !== undefined && toLowerAscii(link.host) === toLowerAscii(host) && link.port === port) {
-    const resumes = isAutomatic ? replication.role?.synchroniseAgain() : replication.synchroniseAgain();
-    if (resumes === true) return reply.ok();
+    if (replication.role?.synchroniseAgain() === true) return reply.ok();
     server.log.notice(
       'REPLICAOF would result into synchronization with the master we are already connected with. ' +
         'No operation performed.',
@@ -76,7 +74,7 @@ function doReplicaOf(replication: Replication, client: Client, args: string[]): 
     reply.simple('OK Already connected to specified master');
     return;
   }
-  replication.follow({ host, port }, isAutomatic ? 'failover' : 'operator');
+  replication.follow({ host, port }, isSentinel(client) ? 'failover' : 'operator');
   server.log.notice(
     `REPLICAOF ${host}:${port} enabled (user request from '${server.clients.describe(client)}')`,
   );

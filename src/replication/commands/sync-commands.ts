@@ -111,12 +111,8 @@ function handleOptions(replication: Replication, client: Client, request: Reques
     if (option === 'verify') return replication.consistency.handleVerifyCommand(client, args[i + 1]);
     if (option === 'fingerprint')
       return reply.bulk(JSON.stringify(replication.consistency.participation(args[i + 1])));
-    if (option === 'dataset-origin') {
-      // Before the end of the load this server does not know what it has.
-      if (client.server.persistenceStatus.loading !== null) reply.error(LOADING);
-      else reply.simple(`ORIGIN ${replication.reports.handleQuery(client, options, args[i + 1])}`);
-      return;
-    }
+    if (option === 'dataset') return describeDataset(replication, client, options, args[i + 1]);
+    if (option === 'dataset-verdict') return takeVerdict(replication, client, options, args[i + 1]);
     if (option === 'catch-up') {
       options.catchUpPosition = args[i + 1];
       options.isFollower = true;
@@ -155,6 +151,34 @@ function handleOptions(replication: Replication, client: Client, request: Reques
     if (!setOption(options, client, option, args[i], args[i + 1])) return;
   }
   reply.ok();
+}
+
+/** REPLCONF DATASET runid: replies with sections of INFO, because the user of a replica needs no permission for that command. */
+function describeDataset(
+  { guard }: Replication,
+  { reply, server }: Client,
+  options: ReplconfOptions,
+  runId: string,
+): void {
+  if (!NODE_ID.test(runId)) return reply.error('ERR Invalid run id');
+  // Before the end of the load this server does not know what it has.
+  if (server.persistenceStatus.loading !== null || guard.master.facts === null) return reply.error(LOADING);
+  options.runId = runId;
+  reply.bulk(server.info.render(['server', 'persistence', 'replication', 'keyspace']));
+}
+
+/** REPLCONF DATASET-VERDICT confirm|refuse: what a replica has concluded from REPLCONF DATASET. */
+function takeVerdict(
+  { guard }: Replication,
+  client: Client,
+  options: ReplconfOptions,
+  verdict: string,
+): void {
+  const { runId, listeningPort: port } = options;
+  if (runId === null || (verdict !== 'confirm' && verdict !== 'refuse'))
+    return client.reply.error(SYNTAX_ERROR);
+  guard.master.onVerdict(verdict, { runId, address: options.addressOn(client.connection), port });
+  client.reply.ok();
 }
 
 /** The two forms of a record about a slot move (cluster/slot-move-records.ts); null for any other option. */

@@ -1,12 +1,26 @@
 /**
- * Whether one dataset has all acknowledged writes of another. Pure. **Only `contains` permits a destructive step without consent.**
+ * Whether one dataset has all acknowledged writes of another. Sentinels, replicas, backups and migrations all ask here. Pure.
+ * **Only `contains` permits a destructive step without consent or a saved copy.**
  *
- * Labels can only rule that result out, because a clone and a rolled-back volume have the label of the original. The evidence for it is
- * always a shared replication history that reaches the other dataset's last write. Terms, key names and key counts are no evidence: a
- * rolled-back group reaches the same ones again with other writes.
+ * Labels can only rule that result out, because a clone and a rolled-back volume have the label of the original. The evidence for it is a
+ * shared replication history that reaches the other dataset's last write, or an election in a running durable group. Key names and key
+ * counts are no evidence, because a rolled-back group reaches the same ones again with other writes.
  */
+import { groupOfStoredTerm, parseStoredTerm } from '../../failover/durable/history-position.js';
+import { compareTerms, isForcedSince, NO_TERM } from '../../failover/durable/term.js';
 import { sharedPoint } from './histories.js';
-import { shortId, type DatasetIdentity, type DatasetLabel, type ShardPosition } from './identity.js';
+import {
+  shortId,
+  type DatasetFacts,
+  type DatasetIdentity,
+  type DatasetLabel,
+  type ShardPosition,
+} from './identity.js';
+
+interface Dataset {
+  readonly label: DatasetLabel | null;
+  readonly shards: readonly DatasetFacts[];
+}
 
 export type Relation = 'contains' | 'lacks-writes' | 'unrelated' | 'unknown';
 
@@ -23,8 +37,15 @@ const CONTAINS: Comparison = {
 
 const SAME_PROCESS: Comparison = { relation: 'contains', reason: 'its master has run ever since' };
 
+const ELECTED: Comparison = { relation: 'contains', reason: 'it was elected with all acknowledged writes' };
+
+/** {@link compareDatasets} for two servers of one replication group. */
+export function compareServers(candidate: DatasetFacts, known: DatasetFacts): Comparison {
+  return compareDatasets({ label: null, shards: [candidate] }, { label: null, shards: [known] });
+}
+
 /** How `candidate` relates to `known`, for example a running group to its last backup. */
-export function compareDatasets(candidate: DatasetIdentity, known: DatasetIdentity): Comparison {
+export function compareDatasets(candidate: Dataset, known: Dataset): Comparison {
   const [candidateLabel, other] = [candidate.label, known.label];
   if (candidateLabel !== null && other !== null && candidateLabel.id !== other.id)
     return ofOtherDataset(candidateLabel, other);
@@ -57,11 +78,15 @@ function ofOtherDataset(candidateLabel: DatasetLabel, other: DatasetLabel): Comp
   return { relation: 'unrelated', reason };
 }
 
-function comparePositions(candidate: DatasetIdentity, known: DatasetIdentity): Comparison {
+function comparePositions(candidate: Dataset, known: Dataset): Comparison {
   if (known.shards.length === 0 || candidate.shards.length === 0) return unknown('no position is known');
   // On one branch of a group, slots only ever move together with their keys.
   const movesKeys = candidate.label !== null && candidate.label.branch.id === known.label?.branch.id;
-  const results = known.shards.flatMap((shard) => compareShard(candidate.shards, shard, movesKeys) ?? []);
+  const results = known.shards.flatMap((shard) => {
+    const byHistories = compareShard(candidate.shards, shard, movesKeys);
+    if (byHistories?.relation === 'contains') return byHistories;
+    return compareByTerms(candidate.shards[0].term, shard.term) ?? byHistories ?? [];
+  });
   if (results.length === 0) return unknown('it has none of the former shards');
   return (
     results.find(({ relation }) => relation === 'lacks-writes') ??
@@ -70,10 +95,25 @@ function comparePositions(candidate: DatasetIdentity, known: DatasetIdentity): C
   );
 }
 
+/** Null unless both are servers of durable groups. A history may then end with writes that were never acknowledged. */
+function compareByTerms(candidate: string | undefined, known: string | undefined): Comparison | null {
+  const [candidateGroup, group] = [candidate, known].map(groupOfStoredTerm);
+  if (candidateGroup === null || group === null) return null;
+  if (candidateGroup !== group) return { relation: 'unrelated', reason: 'it is of another durable group' };
+  const [candidateTerm, knownTerm] = [candidate, known].map((term) => parseStoredTerm(term, group));
+  const order = compareTerms(knownTerm, candidateTerm);
+  if (order > 0) return lacks('it is of an earlier term');
+  if (isForcedSince(knownTerm, candidateTerm)) return lacks('an operator has forced a master since');
+  // Operators may have forced two masters that knew nothing of each other, and their terms then look like elected ones.
+  return order < 0 && isForcedSince(NO_TERM, knownTerm)
+    ? unknown('an operator has forced a master')
+    : ELECTED;
+}
+
 /** Null for a shard that had no data, or has moved its keys to the others and was removed. */
 function compareShard(
-  candidates: readonly ShardPosition[],
-  known: ShardPosition,
+  candidates: readonly DatasetFacts[],
+  known: DatasetFacts,
   movesKeys: boolean,
 ): Comparison | null {
   if (known.slots?.length === 0 && known.keyCount === 0) return null;
@@ -98,9 +138,20 @@ function compareShard(
   return unknown('slots have left their shard, and nothing shows that their keys have arrived at another');
 }
 
-function withoutSharedHistory(candidates: readonly ShardPosition[], known: ShardPosition): Comparison {
-  if ((known.keyCount ?? 0) > 0 && candidates.every(({ keyCount }) => keyCount === 0))
+function withoutSharedHistory(candidates: readonly DatasetFacts[], known: DatasetFacts): Comparison {
+  // An AOF whose commands leave no keys shows that they were deleted.
+  if (
+    (known.keyCount ?? 0) > 0 &&
+    candidates.every(({ keyCount, loaded }) => keyCount === 0 && loaded !== 'log')
+  )
     return lacks('it is empty, and has another replication history');
+  // A later process without an earlier history has only what it has loaded, and its own writes.
+  const [{ loaded, histories }] = candidates;
+  if (known.runId !== undefined && histories.length === 1) {
+    if (loaded === 'nothing') return lacks('it has started without data');
+    if (loaded === 'snapshot' && known.wasStreaming === true)
+      return lacks('it has loaded a snapshot from before the replication began');
+  }
   const areHistoriesKnown = [known, ...candidates].every(({ histories }) => histories.length > 0);
   // Servers forget old histories, and stock servers keep none in an AOF. So this does not show that the two are unrelated.
   return unknown(

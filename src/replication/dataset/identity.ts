@@ -60,6 +60,18 @@ export type ShardPosition = Shaped<typeof shardPositionShape>;
 export const identityShape = v.object({ label: v.nullable(labelShape), shards: v.array(shardPositionShape) });
 export type DatasetIdentity = Shaped<typeof identityShape>;
 
+/** What a server has loaded at its start. A stock `log` has no replication ids. `unknown`: it does not say. */
+export const LOADED_KINDS = ['nothing', 'snapshot', 'log', 'unknown'] as const;
+
+/** A position with the evidence that only a running server has, and that is never stored. */
+export interface DatasetFacts extends ShardPosition {
+  /** The stored term of a durable group, which names that group. */
+  readonly term?: string;
+  readonly loaded?: (typeof LOADED_KINDS)[number];
+  /** The master of `runId` had a backlog for this replica until it exited, so each later snapshot of it names their history. */
+  readonly wasStreaming?: boolean;
+}
+
 export function foundingLabel(id: string): DatasetLabel {
   return { id, branch: { id, number: 0, cause: 'founding', origin: null, base: id } };
 }

@@ -26,6 +26,8 @@ export class ReplconfOptions implements HandshakeCapabilities {
   announcedAddress: string | null = null;
   /** The replica's node id in a cluster; null if it has not sent one. */
   nodeId: string | null = null;
+  /** The replica's run id; null if it has not checked this server's dataset. */
+  runId: string | null = null;
   supportsEof = false;
   supportsPsync2 = false;
   supportsInterleaving = false;

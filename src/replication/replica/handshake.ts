@@ -8,7 +8,7 @@ import { INTERNAL_USER_PREFIX } from '../../base/resp/well-known-names.js';
 import { infoFields } from '../../client/info.js';
 import { parseReplicationId, type Offset, type ReplicationId } from '../ids-and-offsets.js';
 import { INTERLEAVING_CAPABILITY } from '../interleaved-full-sync.js';
-import { parseReport, reportInInfo, type MasterReport } from '../data-loss-guard/master-dataset-report.js';
+import { serverFactsIn, type ServerFacts } from '../dataset/server-facts.js';
 import { ALL_DIALECTS_CAPABILITY } from '../master/replica-capabilities.js';
 
 export interface HandshakeOptions {
@@ -53,14 +53,16 @@ export interface GroupIntroduction {
   readonly refusal: (reply: string | null) => string | null;
 }
 
-/** How a replica finds out whether its master has its data (see the data-loss guard). */
+/** `confirm`: the master has restarted, and has lost nothing. `wait`: it is loading its data. */
+export type MasterVerdict =
+  { readonly kind: 'follow' | 'confirm' | 'wait' } | { readonly kind: 'refuse'; readonly reason: string };
+
+/** How a replica finds out whether its master has its data (data-loss-guard/). */
 export interface MasterCheck {
-  readonly query: string;
-  /**
-   * Returns the reason against this master, or null.
-   * @param report null if the master reports nothing
-   */
-  readonly refusal: (report: MasterReport | null) => string | null;
+  /** This replica's run id, by which the master remembers its verdict. */
+  readonly runId: string;
+  /** @param master null if it reports nothing */
+  readonly verdict: (master: ServerFacts | null) => MasterVerdict;
   /** Called when the master has passed all other checks. Returns true if this attempt is to end. */
   readonly postponesSync: () => boolean;
 }
@@ -115,15 +117,14 @@ type Expected =
   | 'stock-node'
   | 'group'
   | 'history'
-  | 'origin'
+  | 'dataset'
   | 'info'
+  | 'verdict'
   | 'catch-up'
   | 'psync';
 
 /** The prefix of a master's reply to REPLCONF GROUP-MEMBER. */
 const GROUP_REPLY = '+GROUP ';
-/** The prefix of a master's reply to REPLCONF DATASET-ORIGIN. */
-const ORIGIN_REPLY = '+ORIGIN ';
 /** The prefix of a master's reply to REPLCONF NODE-ID. */
 const NODE_REPLY = '+NODE ';
 const MAX_INFO_BYTES = 1024 * 1024;
@@ -137,7 +138,8 @@ export class Handshake {
   private historyReply = '';
   /** The master has sent no report of its dataset, as a stock one does not, so INFO is needed. */
   private needsInfo = false;
-  /** The reply to INFO while it arrives. */
+  private refusal: string | null = null;
+  /** The reply to INFO or REPLCONF DATASET while it arrives. */
   private info: { text: string; leftBytes: number } | null = null;
 
   constructor(
@@ -159,8 +161,8 @@ export class Handshake {
   /** The line comes without its line end. Empty lines are keepalives. */
   receive(line: string): HandshakeStep {
     const step = this.expected[0];
-    if (line === '' && (step !== 'info' || this.info === null)) return WAIT;
-    if (line.startsWith('-LOADING') && (step === 'stock-node' || step === 'group' || step === 'origin'))
+    if (line === '' && this.info === null) return WAIT;
+    if (line.startsWith('-LOADING') && (step === 'stock-node' || step === 'group' || step === 'dataset'))
       return this.giveUp(`Master is not ready: ${line}`, 'notice');
     switch (step) {
       case 'pong':
@@ -184,10 +186,11 @@ export class Handshake {
       case 'history':
         this.historyReply = line.slice(1);
         return this.proceed();
-      case 'origin':
-        return this.receiveOrigin(line);
+      case 'dataset':
       case 'info':
         return this.receiveInfo(line);
+      case 'verdict':
+        return this.proceedUnless(this.refusal);
       case 'catch-up':
         return line === '+OK'
           ? this.proceed()
@@ -204,7 +207,13 @@ export class Handshake {
   }
 
   private receivePong(line: string): HandshakeStep {
-    if (!line.startsWith('+') && !TOLERATED_PING_ERRORS.some((start) => line.startsWith(start))) {
+    // A restarted master may reply LOADING because it waits for this replica's verdict.
+    const mayAwaitVerdict = this.options.check !== null && line.startsWith('-LOADING');
+    if (
+      !line.startsWith('+') &&
+      !mayAwaitVerdict &&
+      !TOLERATED_PING_ERRORS.some((start) => line.startsWith(start))
+    ) {
       return this.giveUp(`Error reply to PING from master: '${line}'`);
     }
     this.notice('Master replied to PING, replication can continue...');
@@ -231,7 +240,7 @@ export class Handshake {
       add('node', ['REPLCONF', 'node-id', this.options.nodeId?.() ?? '?']);
     if (group !== null) add('group', ['REPLCONF', 'group-member', group.text]);
     if (history) add('history', ['REPLCONF', 'history', history.memberId]);
-    if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.query]);
+    if (check !== null) add('dataset', ['REPLCONF', 'dataset', check.runId]);
     if (catchUp !== undefined) add('catch-up', ['REPLCONF', 'catch-up', `${catchUp.term} ${catchUp.offset}`]);
     return { kind: 'send', commands };
   }
@@ -255,31 +264,33 @@ export class Handshake {
     return this.proceedUnless(this.options.group?.refusal(reply) ?? null);
   }
 
-  private receiveOrigin(line: string): HandshakeStep {
-    const report = line.startsWith(ORIGIN_REPLY) ? parseReport(line.slice(ORIGIN_REPLY.length)) : null;
-    this.needsInfo = report === null;
-    return report === null ? this.proceed() : this.checkReport(report);
-  }
-
   /** An ACL may deny INFO. The check then has only the reply to PSYNC. */
   private receiveInfo(line: string): HandshakeStep {
     if (this.info === null) {
       const leftBytes = line.startsWith('$') ? parseSafeInteger(line.slice(1)) : NaN;
-      if (!(leftBytes > 0 && leftBytes <= MAX_INFO_BYTES)) return this.checkReport(null);
-      this.info = { text: '', leftBytes };
-      return WAIT;
+      if (leftBytes > 0 && leftBytes <= MAX_INFO_BYTES) {
+        this.info = { text: '', leftBytes };
+        return WAIT;
+      }
+      this.needsInfo = this.expected[0] === 'dataset';
+      return this.needsInfo ? this.proceed() : this.judge(null);
     }
     this.info.text += `${line}\r\n`;
     this.info.leftBytes -= line.length + 2;
     if (this.info.leftBytes > 0) return WAIT;
-    const fields = infoFields(this.info.text);
-    if (fields.get('loading') === '1')
-      return this.giveUp('Master is not ready: it is loading its data', 'notice');
-    return this.checkReport(reportInInfo(fields));
+    const master = serverFactsIn(infoFields(this.info.text));
+    this.info = null;
+    return this.judge(master.histories.length > 0 ? master : null);
   }
 
-  private checkReport(report: MasterReport | null): HandshakeStep {
-    return this.proceedUnless(this.options.check?.refusal(report) ?? null);
+  /** A master that has answered REPLCONF DATASET is told a verdict that changes what it does. */
+  private judge(master: ServerFacts | null): HandshakeStep {
+    const verdict = this.options.check?.verdict(master) ?? { kind: 'follow' };
+    if (verdict.kind === 'wait') return this.giveUp('Master is not ready: it is loading its data', 'notice');
+    this.refusal = verdict.kind === 'refuse' ? verdict.reason : null;
+    if (verdict.kind === 'follow' || this.expected[0] === 'info') return this.proceedUnless(this.refusal);
+    this.expected = ['verdict'];
+    return { kind: 'send', commands: [['REPLCONF', 'dataset-verdict', verdict.kind]] };
   }
 
   private proceedUnless(refusal: string | null): HandshakeStep {

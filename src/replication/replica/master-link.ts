@@ -25,6 +25,7 @@ import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshak
 import { isObserved } from './batching-eligibility.js';
 import { LinkHandler } from './link-handler.js';
 import { release, STATE_NAMES, type LinkState } from './link-state.js';
+import { QUICK_RETRY_MS } from './retry-schedule.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { SnapshotTransfer, type AnnouncedPosition, type TransferProgress } from './snapshot-transfer.js';
 import type { StreamApplier, StreamPacer } from './stream-applier.js';
@@ -50,6 +51,8 @@ export interface LinkOwner {
   readonly rewind: Pick<Rewind, 'holdsLink' | 'hidesDataset' | 'onAttemptFailed'>;
   /** The dataset is being saved before a snapshot may replace it. */
   readonly isSavingDataset: boolean;
+  /** Whether the retries stay quick, because a restarted master must hear from this replica before its clients' writes. */
+  isContactUrgent(isPortClosed: boolean): boolean;
   /** Whether the snapshot that the master has announced may replace the dataset now. */
   mayReplaceDataset(position: AnnouncedPosition): boolean;
   /** @param localHost this server's address in the connection */
@@ -553,7 +556,9 @@ export class MasterLink {
     this.owner.rewind.onAttemptFailed();
     // After a link error any failed transfer counts as refused, because a master may abort one that this replica could not load.
     const isRefusal = state.kind === 'transfer' && this.lastError !== null;
-    const delayMs = state.kind === 'connected' ? 0 : this.attempts.recordFailure(isRefusal);
+    const backoffMs = state.kind === 'connected' ? 0 : this.attempts.recordFailure(isRefusal);
+    const isUrgent = this.lastError === null && this.owner.isContactUrgent(this.isRefused);
+    const delayMs = isUrgent ? Math.min(backoffMs, QUICK_RETRY_MS) : backoffMs;
     if (delayMs === 0) {
       this.server.log.notice(`Reconnecting to MASTER ${this.host}:${this.port}`);
       this.connect();

@@ -102,9 +102,14 @@ export class ReplicaRole implements LinkOwner {
     return this.context.guard.holdsLink;
   }
 
+  isContactUrgent(isPortClosed: boolean): boolean {
+    const { guard } = this.context;
+    return guard.defendsData && (isPortClosed || guard.isRefusing);
+  }
+
   mayReplaceDataset(position: AnnouncedPosition): boolean {
     const { guard, masterTerm } = this.context;
-    return guard.allowsReplacement({ ...position, term: this.link.catchUpSource?.term ?? masterTerm() });
+    return guard.allowsReplacement(position, this.link.catchUpSource?.term ?? masterTerm());
   }
 
   /** From where the next role can resume the stream; null if it cannot. */
@@ -261,7 +266,7 @@ export class ReplicaRole implements LinkOwner {
   private recordStreamEnd({ databaseIndex }: StreamApplier): void {
     this.resumePoint = { databaseIndex };
     this.context.history.stream.lastDatabase = databaseIndex;
-    this.context.guard.onStreamEnded(this.link.lastStreamMs);
+    this.context.guard.asynchronous.onStreamEnded(this.link.lastStreamMs);
   }
 
   private applierAt(offset: Offset, databaseIndex: number, connection: Connection): StreamApplier {

@@ -5,7 +5,7 @@
  * often still being promoted or synchronising itself, and a failover ends only when the replicas follow the new master.
  */
 
-const QUICK_RETRY_MS = 100;
+export const QUICK_RETRY_MS = 100;
 const QUICK_ATTEMPTS = 10;
 /** The period of replicationCron in Redis. */
 const SLOW_RETRY_MS = 1000;

@@ -14,7 +14,7 @@ import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-
 import { isSystemError } from '../../base/platform/system-errors.js';
 import type { Server } from '../../engine/server/server.js';
 import { GroupStateFile, GroupFileError } from '../group/group-state-file.js';
-import { coverageOf } from '../data-loss-guard/acknowledged-write-coverage.js';
+import { relationOfSource } from '../data-loss-guard/durable-replica-guard.js';
 import { openPeerLink } from '../peer-link.js';
 import { NOT_LEADING } from './master-history-reply.js';
 import { describeTruncation, planRewind, type Truncation } from './rewind-plan.js';
@@ -145,7 +145,7 @@ export class StartupRewind {
         plan.kind === 'unshared' &&
         offer.fields.isAway &&
         server.role === 'replica' &&
-        coverageOf(plan.latest, { term: offer.storedTerm }) === 'covered';
+        relationOfSource({ term: offer.storedTerm }, plan.latest) === 'contains';
       if (isUseless) server.log.notice(`The AOF is not loaded, because ${plan.reason}.`);
       this.finish(isUseless ? plan.latest : null);
     });

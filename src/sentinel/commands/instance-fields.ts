@@ -106,7 +106,7 @@ function unlistedFields({ peers }: MonitoredMaster, { peerLogins }: Sentinel): F
   return addresses.length === 0 ? [] : [['unverified-sentinels', addresses.join()]];
 }
 
-function masterFields({ settings, configEpoch, replicas, peers, history }: MonitoredMaster): Fields {
+function masterFields({ settings, configEpoch, replicas, peers, dataLoss }: MonitoredMaster): Fields {
   const fields: Fields = [
     ['config-epoch', configEpoch],
     ['num-slaves', replicas.size],
@@ -116,8 +116,8 @@ function masterFields({ settings, configEpoch, replicas, peers, history }: Monit
     const value = shown(settings);
     if (value !== null) fields.push([name, value]);
   }
-  if (history.holders.size > 0)
-    fields.push(['history-holders', [...history.holders].map(({ name }) => name).join()]);
+  if (dataLoss.holders.size > 0)
+    fields.push(['history-holders', [...dataLoss.holders].map(({ name }) => name).join()]);
   return fields;
 }
 

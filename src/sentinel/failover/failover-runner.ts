@@ -418,7 +418,7 @@ export class FailoverRunner {
         if (master.leadership !== leadership || typeof reply !== 'string') return;
         this.#stepLeadership(master, {
           kind: 'master-fenced',
-          offset: BigInt(parseInfo(reply).dataset.offset),
+          offset: BigInt((parseInfo(reply).dataset.histories.at(0)?.end ?? 1) - 1),
         });
         this.sentinel.reports.requestInfo(replica);
       });

@@ -129,7 +129,7 @@ export function leadershipFacts(
       followsPromoted: promoted !== null && replica.follows(promoted.address),
       masterLinkUp: replica.masterLinkUp,
       isProtected:
-        replica.isOutsider || (replica.verdict.kind === 'ahead' && !master.history.holders.has(replica)),
+        replica.isOutsider || (replica.verdict.kind === 'ahead' && !master.dataLoss.holders.has(replica)),
     })),
     limits: master.eligibilityLimits(nowMs),
     failoverTimeoutMs,

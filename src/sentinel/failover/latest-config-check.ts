@@ -72,12 +72,12 @@ export class LatestConfigCheck {
 function isReturnedMaster({
   master,
   isFormerMaster,
-  record,
+  recordName,
   reportedRole,
   lastCorrectedMs,
 }: Replica): boolean {
   if (!master.expectsReturns || reportedRole !== 'master') return false;
-  if (!isFormerMaster && record?.past !== 'replaced') return false;
+  if (!isFormerMaster && master.history.records.get(recordName)?.past !== 'replaced') return false;
   return lastCorrectedMs === null && !master.failoverInProgress && !master.isDurable;
 }
 

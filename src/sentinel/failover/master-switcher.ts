@@ -36,7 +36,7 @@ export class MasterSwitcher {
     then: (from: InstanceAddress) => void = () => undefined,
   ): void {
     const { sentinel } = this;
-    const { address: from, record, hasLostData } = master;
+    const { address: from, hasLostData } = master;
     const isOverdue = master.link.suspicion.isOverdue(sentinel.nowMs(), master.downAfterMs);
     const wasUnreachable = master.suspected && isOverdue;
     if (master.isDownWhenRefused && master.link.refusals.hasBegun && !isOverdue)
@@ -56,9 +56,8 @@ export class MasterSwitcher {
     if (former !== null) {
       former.isFormerMaster = true;
       former.cameBackEmpty = hasLostData;
-      // The old master's last report may be ten seconds old. The promoted replica has about the keys that the old master had in the end.
-      former.record = record && { ...record, keys: promoted?.record?.keys ?? record.keys, past: 'replaced' };
     }
+    master.history.setMaster(master.recordName);
     sentinel.historyChecks.review(master);
     if (wasUnreachable) former?.link.expectFailure();
     if (master.expectsReturns) former?.link.expectReturn();
@@ -74,7 +73,7 @@ export class MasterSwitcher {
     sentinel.failovers.drop(master);
     sentinel.ledger.forgetCandidate(master.name);
     master.agreement.clear();
-    master.history.forgetRestart();
+    master.forgetDataLoss();
     master.reports.withdrawAll();
     master.publishedHold = '';
     for (const peer of master.peers.values()) {
@@ -109,10 +108,7 @@ export class MasterSwitcher {
       master.durable = master.reportAsReplica = promoted.durable;
     }
     master.dataset = promoted?.dataset ?? null;
-    // A server that was down for this sentinel has restarted before its promotion, which is no loss of the new master.
-    master.record = promoted === null || promoted.suspected ? null : promoted.record;
     master.identifiedSinceMs = promoted?.identifiedSinceMs ?? null;
-    master.claim = null;
     master.pendingInfoCount = 0;
     master.suspectedSinceMs = null;
     master.lastSuspectedMs = null;

@@ -120,8 +120,7 @@ export class InfoHandler {
 
   #periodMs(server: Server): number {
     const { infoMs } = this.sentinel.periods;
-    if (!(server instanceof Replica))
-      return server.isRestartUrgent && server.dataset?.isLoading === true ? SOON_MS : infoMs;
+    if (!(server instanceof Replica)) return Math.min(this.#guardedPeriodMs(server), infoMs);
     const { master } = server;
     if (master.leadership?.watches(server.name) === true) return WATCHED_INFO_MS;
     const urgent =
@@ -137,6 +136,13 @@ export class InfoHandler {
     return urgent ? Math.min(URGENT_INFO_MS, infoMs) : infoMs;
   }
 
+  /** The guards must soon learn that a master has loaded its data, has ended its window, or has got its first keys. */
+  #guardedPeriodMs(master: MonitoredMaster): number {
+    if (master.isRestartUrgent && master.dataset?.isLoading === true) return SOON_MS;
+    if (master.isInDoubt) return WATCHED_INFO_MS;
+    return master.isRestartUrgent && !master.isDurable && !master.history.hasKeys ? URGENT_INFO_MS : Infinity;
+  }
+
   #onInfoReply(server: Server, reply: Reply, requestedAtMs: number): void {
     server.infoRefusedMs = typeof reply === 'string' ? null : this.sentinel.nowMs();
     if (typeof reply !== 'string' || !this.sentinel.isWatched(server)) {
@@ -148,7 +154,7 @@ export class InfoHandler {
     this.#recordRunId(server, report, nowMs);
     const roleBefore = server.reportedRole;
     server.applyInfo(report, reply, requestedAtMs, nowMs);
-    this.sentinel.historyChecks.onReport(server);
+    this.sentinel.historyChecks.review(this.#masterOf(server));
     if (server instanceof Replica) {
       // Without a connection of its own, the sentinel judges the master by its replicas.
       if (server.master.address.ip === '' || server.master.refusedSinceMs !== null)
@@ -178,14 +184,11 @@ export class InfoHandler {
     report: InfoReport,
     roleBefore: ServerInstance['reportedRole'],
   ): void {
-    // The replicas of another server at the master's address are not the group's.
-    if (
-      report.role === 'master' &&
-      !(master.history.isMasterInDoubt && master.history.restart?.isOtherServer === true)
-    ) {
-      for (const { host, port } of report.replicas)
+    // A replica that has synchronized with another server at the master's address is not the group's.
+    const isKnown = !master.isInDoubt || master.history.generationOf(report.dataset.histories) > 0;
+    for (const { host, port, isOnline } of report.role === 'master' ? report.replicas : [])
+      if (isKnown || !isOnline)
         this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
-    }
     this.sentinel.mistakes.checkMaster(master, report);
     if (master.durable?.state === 'leading') master.ledGroup = master.durable.group;
     if (report.role === 'replica') this.#findSuccessor(master, report, roleBefore);
@@ -307,7 +310,7 @@ export class InfoHandler {
         master.reportedRole === 'master' &&
         (master.durable === null || master.leadingTerm !== null) &&
         !master.suspected &&
-        !master.history.isMasterInDoubt &&
+        !master.isInDoubt &&
         !master.agreement.holds &&
         master.infoAtMs !== null &&
         nowMs - master.infoAtMs < SANE_INFO_PERIODS * infoMs,
@@ -357,6 +360,6 @@ function isStillInGroup(
       [...master.replicas.values()].every(({ durable }) => !isFormed(durable) || durable?.group === group)
     );
   // A full synchronisation leaves no former id. A master gets a new id when its first replica connects, so that id may be unknown.
-  const formerId = report.dataset.ids.at(1);
-  return formerId !== undefined && (roleBefore === 'master' || master.history.lineage.has(formerId));
+  const formerId = report.dataset.histories.at(1)?.replid;
+  return formerId !== undefined && (roleBefore === 'master' || master.history.has(formerId));
 }

@@ -4,7 +4,7 @@
  * The text comes from a peer, so missing and malformed fields become null.
  */
 import { fieldsOfValue, infoFields } from '../../client/info.js';
-import { parseDatasetReport, type DatasetReport } from '../history/dataset-report.js';
+import { serverFactsIn, type ServerFacts } from '../../replication/dataset/server-facts.js';
 import { parsePort } from './address.js';
 import { parseDurableReport, type DurableReport } from './durable-mode-info.js';
 
@@ -13,10 +13,17 @@ export interface ListedReplica {
   readonly port: number;
 }
 
+interface ConnectedReplica extends ListedReplica {
+  /** The replica has synchronized with this server. */
+  readonly isOnline: boolean;
+}
+
 export interface InfoReport {
+  /** `redis_version`; empty if unknown. */
+  readonly version: string;
   readonly runId: string | null;
   readonly role: 'master' | 'replica' | null;
-  readonly replicas: readonly ListedReplica[];
+  readonly replicas: readonly ConnectedReplica[];
   readonly masterHost: string | null;
   readonly masterPort: number | null;
   readonly masterLinkUp: boolean | null;
@@ -32,7 +39,7 @@ export interface InfoReport {
   readonly refusesMaster: boolean;
   /** The replica has never had the dataset of its master, and must not be promoted. */
   readonly isUnsynchronised: boolean;
-  readonly dataset: DatasetReport;
+  readonly dataset: ServerFacts;
   /** `availability-zone`; empty if the server has none. */
   readonly zone: string;
   /** Null if the server is not in durable mode. */
@@ -46,6 +53,7 @@ export function parseInfo(text: string): InfoReport {
   );
   const role = parseRole(fields.get('role'));
   return {
+    version: fields.get('redis_version') ?? '',
     runId: fields.get('run_id') ?? null,
     role,
     replicas,
@@ -59,19 +67,21 @@ export function parseInfo(text: string): InfoReport {
     announced: parseWord(fields.get('replica_announced'), '1'),
     refusesMaster: fields.get('empty_master') === 'refused',
     isUnsynchronised: fields.get('replica_dataset') === 'unsynchronised',
-    dataset: parseDatasetReport(fields),
+    dataset: serverFactsIn(fields),
     zone: fields.get('availability_zone') ?? '',
     durable: parseDurableReport(fields),
   };
 }
 
 /** `ip=1.2.3.4,port=6379,...`, or `1.2.3.4,6379,online` from old servers. */
-function parseListedReplica(value: string): ListedReplica | null {
+function parseListedReplica(value: string): ConnectedReplica | null {
   const parts = value.split(',');
   const named = fieldsOfValue(value);
   const host = named.get('ip') ?? parts[0];
   const port = parsePort(named.get('port') ?? parts[1] ?? '');
-  return host === '' || port === null ? null : { host, port };
+  return host === '' || port === null
+    ? null
+    : { host, port, isOnline: (named.get('state') ?? parts[2]) === 'online' };
 }
 
 function parseRole(value: string | undefined): InfoReport['role'] {

@@ -13,6 +13,7 @@ import { isAddress, sameAddress, type InstanceAddress } from './address.js';
 import { earlier } from '../instance-scheduler.js';
 import { ReadinessLog } from '../failover/durable-readiness.js';
 import { GroupDatasetHistory } from '../history/group-dataset-history.js';
+import { MasterDataLoss } from '../history/master-data-loss.js';
 import { MAX_LAG_FACTOR } from '../history/dataset-history-verdict.js';
 import type { DisclosedConfiguration } from '../configuration/persistent-state.js';
 import type { MasterConfiguration } from '../configuration/configuration.js';
@@ -49,6 +50,9 @@ export class MonitoredMaster extends ServerInstance {
   readonly replicas = new Map<string, Replica>();
   readonly peers = new Map<NodeId, Peer>();
   history = new GroupDatasetHistory();
+  dataLoss = new MasterDataLoss<Replica>();
+  /** The server may have lost data, so its reports are not the group's history, and no server is told to follow it. */
+  isInDoubt = false;
   /** The id of the durable group that this server was last seen to lead. */
   ledGroup: string | null = null;
   /** This server's durable-group report from when it became the monitored master. It may be from before its promotion. */
@@ -195,10 +199,8 @@ export class MonitoredMaster extends ServerInstance {
     if (this.isDurable || !this.mayBePromoted(nowMs)) return false;
     const replicas = [...this.replicas.values()];
     if (!replicas.some(({ suspected, address }) => suspected && this.follows(address))) return false;
-    const { lineage } = this.history;
-    const position = this.dataset === null ? null : lineage.positionOf(this.dataset);
     // An unknown id is that of the successor, which this sentinel has not seen.
-    const generation = position === null ? Infinity : lineage.generationOf(position.id);
+    const generation = this.history.generationOf(this.dataset?.histories ?? []) || Infinity;
     return replicas.every((replica) => {
       const { suspected, dataGeneration, offset } = replica.facts(nowMs, 0);
       return suspected || (dataGeneration <= generation && offset < this.offset);
@@ -273,7 +275,13 @@ export class MonitoredMaster extends ServerInstance {
 
   /** The master has restarted with less than another server of the group has. */
   get hasLostData(): boolean {
-    return this.history.holders.size > 0;
+    return this.dataLoss.holders.size > 0;
+  }
+
+  /** Another server is at the master's address now. A loss must not count against it, because it would be replaced without ODOWN. */
+  forgetDataLoss(): void {
+    this.dataLoss = new MasterDataLoss();
+    this.isInDoubt = false;
   }
 
   /**

@@ -27,8 +27,9 @@ export class Replica extends ServerInstance {
   masterHost = '';
   masterPort = 0;
   masterSinceMs: number;
-  masterLinkUp = false;
   masterLinkDownMs = 0;
+  /** When the replica was last known to have the stream of the group's master. */
+  linkedMs: number;
   private isSynchronising = false;
   private isUnsynchronised = false;
   /** The server was the master until a failover, and has not reported the role replica since. */
@@ -54,7 +55,7 @@ export class Replica extends ServerInstance {
     super(master.watcher, link, 'replica', nowMs);
     this.master = master;
     this.name = joinHostPort(this.address.host, this.address.port);
-    this.masterSinceMs = nowMs;
+    this.masterSinceMs = this.linkedMs = nowMs;
   }
 
   protected get self(): this {
@@ -74,7 +75,7 @@ export class Replica extends ServerInstance {
     const { master, masterHost, masterPort } = this;
     const isLinked = this.reportedRole === 'replica' && (this.masterLinkUp || this.isSynchronising);
     if (!isLinked || masterPort !== master.address.port || !master.lists(this.address)) return false;
-    const hasMastersData = this.isSynchronising || master.history.lineage.has(this.replicationIds[0]);
+    const hasMastersData = this.isSynchronising || master.history.has(this.replicationIds[0]);
     return hasMastersData && master.findServer(addressOf(masterHost, masterPort)) === null;
   }
 
@@ -104,7 +105,7 @@ export class Replica extends ServerInstance {
     const { master } = this;
     const [id, formerId] = this.replicationIds;
     const isContinued = this.reportedRole === 'replica' && this.masterLinkUp && formerId === this.idAsMaster;
-    return isContinued && !master.history.lineage.has(id) && !this.follows(master.currentAddress);
+    return isContinued && !master.history.has(id) && !this.follows(master.currentAddress);
   }
 
   /** The monitored master has lost the data that this replica holds. */
@@ -143,12 +144,11 @@ export class Replica extends ServerInstance {
     this.zone = report.zone;
     if (report.priority !== null) this.priority = report.priority;
     if (report.announced !== null) this.announced = report.announced;
-    if (report.role === 'master') this.idAsMaster = report.dataset.ids.at(0) ?? null;
+    if (report.role === 'master') this.idAsMaster = report.dataset.histories.at(0)?.replid ?? null;
     if (report.role !== 'replica') return;
     this.cameBackEmpty = false;
     this.isFormerMaster = false;
     this.isSynchronising = report.isSynchronising;
-    this.masterLinkUp = report.masterLinkUp ?? false;
     const { masterHost, masterPort } = report;
     if (masterHost === null || masterPort === null) return;
     if (masterHost !== this.masterHost || masterPort !== this.masterPort) {
@@ -213,15 +213,15 @@ export class Replica extends ServerInstance {
 
   /** Other servers have what the master has lost, and this one has not. */
   private lacksKeptData(acceptsLoss: boolean): boolean {
-    const { hasLostData, history, replicas } = this.master;
-    if (hasLostData) return !history.holders.has(this);
+    const { hasLostData, dataLoss, replicas } = this.master;
+    if (hasLostData) return !dataLoss.holders.has(this);
     const isAhead = ({ verdict, suspected }: Replica): boolean => verdict.kind === 'ahead' && !suspected;
     return acceptsLoss && !isAhead(this) && [...replicas.values()].some(isAhead);
   }
 
   private historyProblem(acceptsLoss: boolean): string | null {
     const { verdict, master } = this;
-    const { holders } = master.history;
+    const { holders } = master.dataLoss;
     // When the master has lost the data, a stale replica is better than none.
     const isLastCopy =
       holders.has(this) &&

@@ -1,6 +1,6 @@
 /** A master or a replica: an instance with INFO. */
-import type { DatasetReport } from '../history/dataset-report.js';
-import type { ServerRecord } from '../history/dataset-history-verdict.js';
+import { withEarlierReport, type ServerFacts } from '../../replication/dataset/server-facts.js';
+import { joinHostPort } from './address.js';
 import { Instance, type InstanceWatcher } from './instance.js';
 import type { DurableReport } from './durable-mode-info.js';
 import type { InfoReport } from './info-report.js';
@@ -32,13 +32,12 @@ export abstract class ServerInstance extends Instance {
   offset = 0n;
   /** The server's state in a durable group; null if it is not in durable mode. */
   durable: DurableReport | null = null;
-  dataset: DatasetReport | null = null;
+  dataset: ServerFacts | null = null;
+  /** The server is a replica, and has its master's stream. */
+  masterLinkUp = false;
   listedReplicas: InfoReport['replicas'] = [];
   /** When the first INFO on the present connection came; null before that, when another process may have the address. */
   identifiedSinceMs: number | null = null;
-  record: ServerRecord | null = null;
-  /** The last hello in which a sentinel outside the group named this server, or the one that it follows, as its master. */
-  claim: { readonly name: string; readonly atMs: number } | null = null;
 
   protected constructor(watcher: InstanceWatcher, link: InstanceLink, role: ReportedRole, nowMs: number) {
     super(watcher, link);
@@ -47,7 +46,12 @@ export abstract class ServerInstance extends Instance {
   }
 
   get replicationIds(): readonly string[] {
-    return this.dataset?.ids ?? [];
+    return this.dataset?.histories.slice(0, 2).map(({ replid }) => replid) ?? [];
+  }
+
+  /** The server's name in the group's history, which is the one in the configuration file. */
+  get recordName(): string {
+    return joinHostPort(this.host, this.address.port);
   }
 
   /** The term in which the server leads a durable group; null if it leads none. */
@@ -58,12 +62,13 @@ export abstract class ServerInstance extends Instance {
 
   /** Applies the INFO fields that both roles have. */
   protected applyCommonInfo(report: InfoReport, text: string, requestedAtMs: number, nowMs: number): void {
+    this.dataset = withEarlierReport(report.dataset, this.dataset, nowMs - (this.infoAtMs ?? nowMs));
     this.infoText = text;
     this.infoAtMs = nowMs;
     this.infoAsOfMs = requestedAtMs;
     this.reportNumber++;
     this.durable = report.durable;
-    this.dataset = report.dataset;
+    if (report.role === 'replica') this.masterLinkUp = report.masterLinkUp ?? false;
     this.listedReplicas = report.replicas;
     this.identifiedSinceMs ??= nowMs;
     if (report.offset !== null) this.offset = report.offset;

@@ -7,7 +7,7 @@ import { Election } from '../../../src/failover/election.js';
 import { SentinelLeadership } from '../../../src/failover/sentinel-leadership.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
 import { FileSystem } from '../../../src/base/platform/virtual/disk/file-system.js';
-import { ReplicationIdLineage } from '../../../src/sentinel/history/replication-id-lineage.js';
+import { GroupDatasetHistory } from '../../../src/sentinel/history/group-dataset-history.js';
 import { ConfigurationStore } from '../../../src/sentinel/configuration/configuration-store.js';
 import {
   at,
@@ -189,7 +189,7 @@ testMutations([
   },
   {
     name: 'a sentinel does not distinguish the data of different groups',
-    apply: () => patch(ReplicationIdLineage, 'generationOf', () => () => 1),
+    apply: () => patch(GroupDatasetHistory, 'generationOf', () => () => 1),
     // The guards would refuse that replica for a second reason.
     plan: (seed) => ({ ...otherGroupScenario(seed), unguarded: 'all' }),
     timings: 3,

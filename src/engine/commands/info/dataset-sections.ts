@@ -106,7 +106,7 @@ function writePersistence(server: Server, info: InfoWriter): void {
   const secondsSince = (atMs: number): number => Math.floor((nowMs - atMs) / 1000);
   const okOrError = (isOk: boolean): string => (isOk ? 'ok' : 'err');
   const savedShare = status.saveKeysTotal === 0 ? 0 : status.saveKeysProcessed / status.saveKeysTotal;
-  info.field('loading', loading !== null && !loading.isAsync);
+  info.field('loading', (loading !== null && !loading.isAsync) || status.isDatasetInDoubt);
   info.field('async_loading', loading !== null && loading.isAsync);
   // A snapshot does not fork, so the bytes that it copies before a change are reported instead of copy-on-write pages.
   info.field('current_cow_peak', status.saveCopiedBytes);

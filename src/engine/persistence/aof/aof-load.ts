@@ -38,6 +38,7 @@ export type AofLoadResult =
       /** The position of the dataset in the replication stream; null if the AOF does not say it. */
       readonly position: StreamPosition | null;
       readonly lastPosition: StreamPosition | null;
+      readonly lastWrite: StreamPosition | null;
       readonly isAhead: boolean;
       readonly edit: AofEdit | null;
       readonly ending: AofEnding;
@@ -92,6 +93,7 @@ export class AofLoad {
         kind: 'loaded',
         position,
         lastPosition,
+        lastWrite: lastPosition && this.position.lastWrite,
         isAhead: this.position.isAhead,
         edit,
         ending: hasUnplacedWrites ? 'unplaced' : isCut ? 'cut' : 'mark',

@@ -56,6 +56,8 @@ export class Aof implements RewrittenAof {
   isNew = false;
   /** The last replication position that the AOF named at the start. The dataset may have further writes. Null for an edited AOF. */
   lastLoadedPosition: StreamPosition | null = null;
+  /** The position after the last command of the loaded AOF; null if it has none after its base. */
+  lastLoadedWrite: StreamPosition | null = null;
   /** Whether the dataset got commands from after {@link lastLoadedPosition}. */
   isLoadedAhead = false;
   /** Null if no AOF was loaded at the start. */
@@ -261,6 +263,7 @@ export class Aof implements RewrittenAof {
       const end = result.kind === 'loaded' ? result.end : EMPTY_AOF;
       if (result.kind === 'loaded') {
         this.lastLoadedPosition = result.lastPosition;
+        this.lastLoadedWrite = result.lastWrite;
         this.isLoadedAhead = result.isAhead;
         this.loadedEnding = result.ending;
         if (result.edit !== null) this.server.log.warning(EDITED);

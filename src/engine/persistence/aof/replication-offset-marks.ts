@@ -106,6 +106,8 @@ export class LoadedPosition {
   edit: AofEdit | null = null;
   /** Whether a command or a transaction after {@link latest} has been executed. A truncated one does not count. */
   isAhead = false;
+  /** The first position after the last command; null if no command follows the base. Later marks only count heartbeats. */
+  lastWrite: StreamPosition | null = null;
   /** The last position before a `#REPL:none` mark. */
   private lastNamed: StreamPosition | null = null;
   private isFileChecked = false;
@@ -142,6 +144,7 @@ export class LoadedPosition {
     this.last = position;
     this.isPresent = position !== null;
     this.isMarked ||= this.isPresent;
+    if (this.isAhead) this.lastWrite = position;
     this.isAhead &&= !this.isPresent;
     this.lastNamed = position ?? this.lastNamed;
   }

@@ -75,6 +75,8 @@ export const SESSIONS_FIELD = 'sessions';
 export const MIGRATION_FIELD = 'migration';
 /** A field of Vedette: the replication histories whose writes the dataset has. */
 export const HISTORIES_FIELD = 'repl-histories';
+/** A field of Vedette: the position after the dataset's last write. */
+export const WRITES_END_FIELD = 'repl-writes-end';
 /** A field of Vedette: set if a replica has written the snapshot itself, and has not received it from its master. */
 export const BY_REPLICA_FIELD = 'saved-by-replica';
 /** A field of Vedette: the id of the member whose server has saved this snapshot as its own file. */

@@ -9,7 +9,13 @@ import type { Command } from './command.js';
 
 /** Pauses for different purposes are independent, and the strictest one applies. */
 export type PausePurpose =
-  'client' | 'failover' | 'slot migration' | 'shutdown' | 'opening the log' | 'writing the first base';
+  | 'client'
+  | 'failover'
+  | 'slot migration'
+  | 'shutdown'
+  | 'opening the log'
+  | 'writing the first base'
+  | 'listening for replicas';
 
 interface ActivePause {
   readonly writesOnly: boolean;

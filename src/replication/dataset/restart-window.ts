@@ -1,0 +1,38 @@
+/**
+ * When older data may replace those of a restarted master. Masters, replicas and sentinels share this rule. Pure.
+ *
+ * Once a master that has lost writes acknowledges new ones, both sides have something to lose. Within the window the older data win, and
+ * afterwards the new writes do, as in Redis.
+ */
+import { compareServers } from './dataset-comparison.js';
+import type { DatasetFacts } from './identity.js';
+import type { ServerFacts } from './server-facts.js';
+
+/** The time after a master has loaded its data. No refusal of a master lasts longer either. */
+export const WINDOW_MS = 10_000;
+
+/**
+ * Whether a failover to older data would discard no write of this master from after the window.
+ * @param elapsedMs the time since its report
+ */
+export function isReplaceable(master: ServerFacts, elapsedMs = 0): boolean {
+  return master.ageMs + elapsedMs < WINDOW_MS || !master.hasWritten;
+}
+
+/** What a master has lost by its restart, if `copy` has that and also all that the master has loaded. Otherwise null. */
+export function lossByRestart(master: ServerFacts, copy: DatasetFacts): string | null {
+  const [current, ...loaded] = master.histories;
+  const isYoung = isReplaceable(master);
+  if (!master.isMaster || master.isLoading || (master.isPromoted ?? (loaded.length > 0 && !isYoung)))
+    return null;
+  if (copy.keyCount === 0 || copy.histories[0]?.replid === current?.replid) return null;
+  // Data from an unknown process are presumed to be older than a master that is this young.
+  const { relation, reason } = compareServers(master, {
+    ...copy,
+    runId: copy.runId ?? (isYoung ? '' : undefined),
+  });
+  if (relation !== 'lacks-writes') return null;
+  if (loaded.length === 0 || master.keyCount === 0) return reason;
+  const atStart = { histories: loaded, writesEnd: loaded[0], slots: null };
+  return compareServers(copy, atStart).relation === 'contains' ? reason : null;
+}

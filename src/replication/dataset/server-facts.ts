@@ -1,0 +1,125 @@
+/** What a server's INFO says about its dataset and its start. Replicas and sentinels judge it by these facts alone. Pure. */
+import { countKeys, fieldsOfValue, type InfoFields } from '../../client/info.js';
+import { historiesInInfo, type HistoryEnd } from './histories.js';
+import { LOADED_KINDS, type DatasetFacts } from './identity.js';
+
+/** The field in which a guarded server describes its start. For other servers the same facts are inferred. */
+export const START_FIELD = 'dataset_start';
+
+export interface StartFacts {
+  readonly loaded: NonNullable<DatasetFacts['loaded']>;
+  /** An upper bound of the time since the server has loaded its data. */
+  readonly ageMs: number;
+  /** Whether the dataset may have changed since then. */
+  readonly hasWritten: boolean;
+  /** Whether this master has been a replica since then; null if its INFO cannot tell a promotion from a restart. */
+  readonly isPromoted: boolean | null;
+  /** This master replies LOADING until a replica confirms its data. */
+  readonly isHeld: boolean;
+}
+
+export interface ServerFacts extends Omit<DatasetFacts, 'loaded'>, StartFacts {
+  readonly runId: string;
+  readonly keyCount: number;
+  /** The keys without a time to live. Only a write changes their number. */
+  readonly persistentKeyCount: number;
+  /** The changes since the last save, and the number of saves. */
+  readonly changes: { readonly count: number; readonly saves: number };
+  readonly isMaster: boolean;
+  readonly isLoading: boolean;
+  /** The server runs Vedette with `data-loss-guards`, so it defends and saves its data itself. */
+  readonly isGuarded: boolean;
+}
+
+export function formatStart({ loaded, ageMs, hasWritten, isPromoted, isHeld }: StartFacts): string {
+  const flags = `written=${Number(hasWritten)},promoted=${Number(isPromoted)},held=${Number(isHeld)}`;
+  return `loaded=${loaded},age_ms=${Math.ceil(ageMs)},${flags}`;
+}
+
+/** Missing and malformed fields are no evidence. */
+export function serverFactsIn(info: InfoFields): ServerFacts {
+  const histories = historiesInInfo(info);
+  const keys = countKeys(info);
+  const isMaster = info.get('role') === 'master';
+  const start = reportedStart(info) ?? inferredStart(info, keys.total);
+  return {
+    ...start,
+    runId: info.get('run_id') ?? '',
+    histories,
+    writesEnd: isMaster ? writesEndOfMaster(info, histories, start) : (histories.at(0) ?? null),
+    slots: null,
+    keyCount: keys.total,
+    persistentKeyCount: keys.persistent,
+    changes: { count: Number(info.get('rdb_changes_since_last_save')), saves: Number(info.get('rdb_saves')) },
+    isMaster,
+    isLoading: info.get('loading') === '1' && !start.isHeld,
+    isGuarded: info.get('data_loss_guards') === 'yes',
+  };
+}
+
+/**
+ * Adds what an earlier report of the same process has shown, and a stock server's INFO no longer does.
+ * @param elapsedMs the time between the two reports
+ */
+export function withEarlierReport(
+  facts: ServerFacts,
+  earlier: ServerFacts | null,
+  elapsedMs: number,
+): ServerFacts {
+  if (earlier?.runId !== facts.runId || facts.isPromoted !== null) return facts;
+  // The uptime includes the load.
+  if (earlier.isLoading) return { ...facts, ageMs: Math.min(facts.ageMs, elapsedMs) };
+  return {
+    ...facts,
+    loaded: earlier.loaded,
+    ageMs: Math.min(facts.ageMs, earlier.ageMs + elapsedMs),
+    isPromoted: facts.isMaster && (earlier.isPromoted === true || !earlier.isMaster) ? true : null,
+  };
+}
+
+function reportedStart(info: InfoFields): StartFacts | null {
+  const fields = fieldsOfValue(info.get(START_FIELD) ?? '');
+  const loaded = LOADED_KINDS.find((kind) => kind === fields.get('loaded'));
+  if (loaded === undefined) return null;
+  return {
+    loaded,
+    ageMs: Number(fields.get('age_ms')),
+    hasWritten: fields.get('written') !== '0',
+    isPromoted: fields.get('promoted') !== '0',
+    isHeld: fields.get('held') === '1',
+  };
+}
+
+function inferredStart(info: InfoFields, keyCount: number): StartFacts {
+  return {
+    loaded: inferLoaded(info, keyCount),
+    // The uptime is in whole seconds.
+    ageMs: 1000 * (Number(info.get('uptime_in_seconds') ?? Infinity) + 1),
+    hasWritten: info.get('rdb_changes_since_last_save') !== '0' || info.get('rdb_saves') !== '0',
+    isPromoted: null,
+    isHeld: false,
+  };
+}
+
+function inferLoaded(info: InfoFields, keyCount: number): StartFacts['loaded'] {
+  if (info.get('aof_enabled') === '1') {
+    // The size of the base stays 0 in the process that has created the AOF.
+    const baseBytes = Number(info.get('aof_base_size'));
+    const isEmpty = keyCount === 0 && Number(info.get('aof_current_size')) <= baseBytes;
+    return baseBytes === 0 || isEmpty ? 'nothing' : 'log';
+  }
+  // Before Redis 7 this field is missing, and a master ignores the replication id of its snapshot.
+  const loadedKeys = info.get('rdb_last_load_keys_loaded');
+  if (loadedKeys === undefined) return keyCount === 0 ? 'nothing' : 'unknown';
+  return loadedKeys === '0' ? 'nothing' : 'snapshot';
+}
+
+/** Without a backlog the offsets do not count a master's writes. */
+function writesEndOfMaster(
+  info: InfoFields,
+  histories: readonly HistoryEnd[],
+  start: StartFacts,
+): HistoryEnd | null {
+  if (!start.hasWritten && histories.length > 1) return histories[1];
+  return info.get('repl_backlog_active') === '1' ? (histories.at(0) ?? null) : null;
+}
