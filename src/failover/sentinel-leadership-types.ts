@@ -11,7 +11,7 @@ export type PromotionMethod =
   | 'lossy-promotion'
   /** The leader instructs the live master to switch over. */
   | 'switchover'
-  /** A switchover, but a replica is promoted directly if the master does not respond. */
+  /** A switchover, but a replica is promoted directly if the master is down. */
   | 'planned-switchover'
   /** A replica has already become master, and only the sentinels' configuration is missing. */
   | 'adoption';
@@ -42,6 +42,8 @@ export interface LeadershipFacts {
   readonly isMasterLost: boolean;
   /** The master of a durable group accepts no connections, so a switchover command has no effect. */
   readonly isMasterClosed: boolean;
+  /** This sentinel suspects the master, or the master's port refuses connections. */
+  readonly isMasterDown: boolean;
   readonly masterSilentMs: number;
   readonly downAfterMs: number;
   /** The replica that is the master already; null if there is none. */
@@ -53,8 +55,8 @@ export interface LeadershipFacts {
 export type LeadershipInput =
   /** The facts changed, or {@link Leadership.wakeAtMs} has come. */
   | { readonly kind: 'look' }
-  /** The master rejected FAILOVER or the fencing REPLICAOF. `isUnavailable`: the master rejects writes too. */
-  | { readonly kind: 'master-refused'; readonly text: string; readonly isUnavailable: boolean }
+  /** The master rejected FAILOVER or the fencing REPLICAOF. */
+  | { readonly kind: 'master-refused'; readonly text: string }
   /** The fenced master accepts no more writes, and its replication stream ends at this offset. */
   | { readonly kind: 'master-fenced'; readonly offset: bigint }
   /** `isUnsafe`: the replica may lack an acknowledged write. */

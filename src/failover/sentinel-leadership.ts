@@ -11,7 +11,8 @@
  * replica has become master without this sentinel, only the configuration is missing.
  *
  * A switchover loses no write: the master runs FAILOVER. If it rejects that, it is fenced by REPLICAOF, which sentinels may always send,
- * and the replica is promoted when it has the master's last byte.
+ * and the replica is promoted when it has the master's last byte. A planned switchover becomes a promotion only if the master is down,
+ * because a slow master goes on to acknowledge writes that the promoted replica never gets.
  *
  * Pure: facts and the time go in, actions come out.
  */
@@ -44,6 +45,7 @@ const MAX_CHOICES = 3;
 const DURABLE_PROMOTION_TIMEOUT_MS = 5000;
 
 const NOT_CAUGHT_UP = 'the replica has not caught up with the master in time';
+const NOT_DOWN = 'the master does not answer, but does not count as down yet';
 
 interface RefusedChoice {
   readonly replica: string;
@@ -120,7 +122,7 @@ export class SentinelLeadership {
   }
 
   /** The master has been sent FAILOVER, which has not ended yet. */
-  get isMasterPaused(): boolean {
+  get #isMasterPaused(): boolean {
     return this.#method === 'switchover' && this.#stage.name === 'awaiting-promotion';
   }
 
@@ -208,7 +210,7 @@ export class SentinelLeadership {
       case 'look':
         return;
       case 'master-refused':
-        this.#onMasterRefusal(input, nowMs, facts, actions);
+        this.#onMasterRefusal(input.text, nowMs, facts, actions);
         return;
       case 'master-fenced':
         if (stage.name === 'draining') this.#stage = { ...stage, offset: input.offset };
@@ -244,7 +246,7 @@ export class SentinelLeadership {
   }
 
   #onMasterRefusal(
-    { text, isUnavailable }: Extract<LeadershipInput, { kind: 'master-refused' }>,
+    text: string,
     nowMs: number,
     facts: LeadershipFacts,
     actions: LeadershipAction[],
@@ -254,7 +256,7 @@ export class SentinelLeadership {
       return;
     this.#isFenced = false;
     // In a durable group a direct promotion loses no write either, so it can replace the switchover.
-    if (facts.limits.membersOnly ? isForbidden(text) : isUnavailable && this.#isPlanned) {
+    if (facts.limits.membersOnly && isForbidden(text)) {
       this.#promoteInstead(nowMs, actions);
     } else if (stage.name === 'draining' || facts.limits.membersOnly) {
       this.#abortRefused(text, actions);
@@ -272,11 +274,17 @@ export class SentinelLeadership {
 
   #advance(nowMs: number, facts: LeadershipFacts, actions: LeadershipAction[]): void {
     const stage = this.#stage;
-    const mayForce = this.#isPlanned || facts.limits.membersOnly;
-    if (mayForce && this.#awaitsMaster && facts.masterSilentMs >= silenceLimitMs(facts)) {
-      if (this.isMasterPaused) actions.push({ do: 'cancel-switchover' });
-      this.#promoteInstead(nowMs, actions);
-      return;
+    if (this.#awaitsMaster && facts.masterSilentMs >= silenceLimitMs(facts)) {
+      if (facts.limits.membersOnly || (this.#isPlanned && facts.isMasterDown)) {
+        if (this.#isMasterPaused) actions.push({ do: 'cancel-switchover' });
+        this.#promoteInstead(nowMs, actions);
+        return;
+      }
+      // After a longer silence the suspicion follows as soon as this sentinel has read its input.
+      if (this.#isPlanned && facts.masterSilentMs < facts.downAfterMs) {
+        this.#abort({ cause: 'promotion-failed', why: 'timeout', text: NOT_DOWN }, actions);
+        return;
+      }
     }
     if (this.#method === 'switchover' && stage.name === 'awaiting-promotion' && facts.isMasterClosed) {
       // The master died just before or after the switchover command. The group's election preserves its writes.
@@ -483,7 +491,7 @@ export class SentinelLeadership {
         {
           cause: 'promotion-failed',
           why: 'timeout',
-          text: this.isMasterPaused && this.#isPlanned ? NOT_CAUGHT_UP : 'no promotion in time',
+          text: this.#isMasterPaused && this.#isPlanned ? NOT_CAUGHT_UP : 'no promotion in time',
         },
         actions,
       );
@@ -562,7 +570,7 @@ export class SentinelLeadership {
   }
 
   #abort(reason: AbortReason, actions: LeadershipAction[]): void {
-    if (this.isMasterPaused) actions.push({ do: 'cancel-switchover' });
+    if (this.#isMasterPaused) actions.push({ do: 'cancel-switchover' });
     if (this.#isFenced) actions.push({ do: 'unfence' });
     this.#stage = { name: 'over' };
     actions.push(

@@ -5,13 +5,13 @@ const MAX_SILENCE_MS = 5000;
 const MIN_CATCH_UP_MS = 1000;
 const MAX_CATCH_UP_MS = 5000;
 
-/** A planned failover is forced when the master has not answered for this time. */
+/** A switchover is given up when the master has not answered for this time. */
 export function silenceLimitMs({ downAfterMs }: LeadershipFacts): number {
   return Math.min(downAfterMs, MAX_SILENCE_MS);
 }
 
 /**
- * How long writes stop while the replica catches up. Other sentinels suspect a master whose writes are paused for the whole
+ * How long writes stop while the replica catches up. Stock sentinels suspect a master whose writes are paused for the whole
  * down-after period.
  * @param isPlanned false for COORDINATED, which has the whole failover timeout
  */

@@ -168,11 +168,7 @@ export class CoordinatedFailover {
   private needsAcks({ shutdown }: FailoverOptions): boolean {
     if (this.isDurable) return false;
     if (shutdown !== undefined) return true;
-    // CLIENT PAUSE guarantees that the offset does not change, so nothing is appended during one.
-    return (
-      !this.server.pause.isActive &&
-      this.replicas.list.some((session) => !session.hasApplied(this.role.offset))
-    );
+    return this.replicas.list.some((session) => !session.hasApplied(this.role.offset));
   }
 
   private onTimeout(): void {

@@ -72,8 +72,6 @@ export class HelloExchange {
   dueMs(instance: WatchedInstance): number | null {
     if (!instance.link.isUp || instance.link.isOverloaded) return null;
     if (instance.role !== 'sentinel' && !this.sentinel.historyChecks.carriesHellos(instance)) return null;
-    // A master that has paused writes would hold the hello, and all commands behind it.
-    if (instance.role === 'master' && instance.leadership?.isMasterPaused === true) return null;
     if (instance.lastHelloMs === null) return -Infinity;
     const gapMs = instance.role === 'sentinel' ? this.sentinel.periods.publishMs : this.#serverGapMs;
     return instance.lastHelloMs + gapMs;
@@ -114,7 +112,7 @@ export class HelloExchange {
       configEpoch: master.configEpoch,
     });
     const discloses = { epoch: ledger.currentEpoch, configuration: master.disclosedConfiguration };
-    instance.send('PUBLISH', [HELLO_CHANNEL, hello], discloses, null);
+    instance.link.publishHello(hello, discloses);
   }
 
   receive(payload: string, source: HelloSource): void {

@@ -402,7 +402,7 @@ export class FailoverRunner {
     const to = ['TO', replica.host, String(replica.address.port), 'TIMEOUT', String(timeoutMs)];
     master.send('FAILOVER', to, NO_DISCLOSURE, (reply) => {
       if (!(reply instanceof ReplyError) || master.leadership !== leadership) return;
-      this.#stepLeadership(master, refusalOfMaster(reply.message));
+      this.#stepLeadership(master, { kind: 'master-refused', text: reply.message });
     });
     this.sentinel.reports.requestInfoSoon(replica);
   }
@@ -413,7 +413,7 @@ export class FailoverRunner {
     const { leadership } = master;
     fence(master, replica, (error) => {
       if (master.leadership !== leadership) return;
-      if (error !== null) return this.#stepLeadership(master, refusalOfMaster(error));
+      if (error !== null) return this.#stepLeadership(master, { kind: 'master-refused', text: error });
       master.send('INFO', [], NO_DISCLOSURE, (reply) => {
         if (master.leadership !== leadership || typeof reply !== 'string') return;
         this.#stepLeadership(master, {
@@ -464,8 +464,4 @@ export class FailoverRunner {
     this.sentinel.platform.processes.exit(CRASH_EXIT_CODE);
     return true;
   }
-}
-
-function refusalOfMaster(text: string): LeadershipInput {
-  return { kind: 'master-refused', text, isUnavailable: /^(BUSY|LOADING|NOAUTH) /.test(text) };
 }

@@ -137,6 +137,7 @@ export function leadershipFacts(
     isMasterLost: master.isDurable && master.agreement.holds,
     isMasterClosed:
       master.isDurable && !link.isUp && nowMs - (link.pingPendingSinceMs ?? nowMs) >= RECONNECTION_MS,
+    isMasterDown: master.suspected || link.refusals.hasBegun,
     masterSilentMs: nowMs - (link.pingPendingSinceMs ?? nowMs),
     downAfterMs: master.downAfterMs,
     successor: master.successor?.name ?? null,

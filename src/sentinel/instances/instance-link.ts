@@ -1,5 +1,6 @@
 /**
- * The connections to one instance: a command connection, and for servers a subscription to hello messages.
+ * The connections to one instance: a command connection, and for servers a subscription to hello messages and a connection that
+ * publishes them.
  *
  * The link reconnects, sends PING and records the suspicion of the instance. Its owners decide what follows. A sentinel that is known under
  * several masters has one link with several owners. The link has no timer: the caller runs {@link InstanceLink.runDue} at the time that
@@ -7,7 +8,7 @@
  *
  * A link that has an IP address never waits for a look-up. It connects immediately, and again if the name turns out to have moved.
  */
-import { CommandLink, type ReplyCallback } from '../../client/command-link.js';
+import { CommandLink, type CommandLinkOwner, type ReplyCallback } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { PeerRole } from '../../failover/node-ids.js';
 import { RefusedConnections } from '../../failover/refused-connections.js';
@@ -16,6 +17,7 @@ import type { Logger } from '../../base/log/logger.js';
 import type { Network, Timers } from '../../base/platform/platform.js';
 import { isConnectionRefused } from '../../base/platform/system-errors.js';
 import { joinHostPort, type InstanceAddress } from './address.js';
+import { HelloConnection } from './hello-connection.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
 import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
 import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../timing-parameters.js';
@@ -59,7 +61,7 @@ export interface LinkDependencies extends NameResolution {
   readonly commandName: (name: string) => string;
   /** Calls back when the state that a command discloses is on disk. */
   readonly whenOnDisk: (discloses: Disclosure, send: () => void) => void;
-  /** The connection's name in CLIENT LIST, without `-cmd` or `-pubsub`. */
+  /** The connection's name in CLIENT LIST, without `-cmd`, `-pubsub` or `-hello`. */
   readonly clientName: string;
   readonly subscribes: boolean;
   /** Whether connections use TLS, with which each one costs the instance milliseconds. */
@@ -107,6 +109,7 @@ export class InstanceLink {
   readonly #dependencies: LinkDependencies;
   readonly #command = newChannel();
   readonly #subscription = newChannel();
+  readonly #hellos: HelloConnection;
   #closed = false;
   /** The instance has confirmed the subscription. */
   #subscribed = false;
@@ -130,6 +133,11 @@ export class InstanceLink {
       unresolved: () => this.#retryLookUp(),
     });
     this.#dependencies = dependencies;
+    this.#hellos = new HelloConnection(dependencies.clock, (owner) => {
+      const link = this.#connect(owner);
+      this.#introduce(link, 'hello');
+      return link;
+    });
     this.suspicion = new FailureSuspicion(nowMs);
     this.#lastPingMs = nowMs;
     this.#lastReplyMs = nowMs;
@@ -215,6 +223,16 @@ export class InstanceLink {
     return true;
   }
 
+  /** Publishes a hello, under the conditions of {@link send}. A sentinel gets it on the command connection, because it never pauses. */
+  publishHello(hello: string, discloses: Disclosure): void {
+    const { subscribes, whenOnDisk, commandName, periods } = this.#dependencies;
+    if (!subscribes) return void this.send('PUBLISH', [HELLO_CHANNEL, hello], discloses, null);
+    whenOnDisk(discloses, () => {
+      if (this.isUp)
+        this.#hellos.publish([commandName('PUBLISH'), HELLO_CHANNEL, hello], periods.minLinkReconnectMs);
+    });
+  }
+
   /**
    * Batches the commands of one turn, because with many masters the system calls for single commands would take most of a failover's time.
    */
@@ -261,6 +279,7 @@ export class InstanceLink {
       channel.link = null;
       channel.nextAttemptMs = nowMs + delayMs;
     }
+    this.#hellos.close();
     this.#subscribed = false;
     this.#pingsPending = 0;
     this.suspicion.onDisconnect(nowMs);
@@ -309,6 +328,7 @@ export class InstanceLink {
     this.target.close();
     this.#command.link?.close();
     this.#subscription.link?.close();
+    this.#hellos.close();
     this.owners.clear();
   }
 
@@ -436,18 +456,22 @@ export class InstanceLink {
     link.subscribe([HELLO_CHANNEL]);
   }
 
-  #open(channel: Channel, owner: ConstructorParameters<typeof CommandLink>[3]): CommandLink {
-    const { port } = this.address;
-    const host = this.#dependencies.hostToConnect(this.address);
-    const sourceAddress = this.#dependencies.sourceAddress();
-    const options = sourceAddress === undefined ? {} : { sourceAddress };
-    const link = new CommandLink(this.#dependencies.network, { host, port }, options, owner);
+  #open(channel: Channel, owner: CommandLinkOwner): CommandLink {
+    const link = this.#connect(owner);
     channel.link = link;
     channel.sinceMs = this.#dependencies.clock.monotonicMs();
     return link;
   }
 
-  #introduce(link: CommandLink, kind: 'cmd' | 'pubsub', auth = this.#dependencies.credentials()): void {
+  #connect(owner: CommandLinkOwner): CommandLink {
+    const { port } = this.address;
+    const host = this.#dependencies.hostToConnect(this.address);
+    const sourceAddress = this.#dependencies.sourceAddress();
+    const options = sourceAddress === undefined ? {} : { sourceAddress };
+    return new CommandLink(this.#dependencies.network, { host, port }, options, owner);
+  }
+
+  #introduce(link: CommandLink, kind: 'cmd' | 'pubsub' | 'hello', auth = this.#dependencies.credentials()): void {
     const { commandName, clientName } = this.#dependencies;
     if (auth !== null) link.send([commandName('AUTH'), ...auth], null);
     link.send([commandName('CLIENT'), 'SETNAME', `${clientName}-${kind}`], null);
@@ -507,6 +531,7 @@ export class InstanceLink {
     if (channel === this.#subscription) this.#subscribed = false;
     if (channel === this.#command) {
       if (worked) this.#brokenMs = nowMs;
+      this.#hellos.close();
       this.#pingsPending = 0;
       this.suspicion.onDisconnect(nowMs);
       this.refusals.onConnectionLost(nowMs, isConnectionRefused(error));

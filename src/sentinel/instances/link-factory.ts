@@ -69,7 +69,7 @@ export class LinkFactory {
   }
 }
 
-/** The name of a sentinel's connections, without `-cmd` or `-pubsub`. Stock sentinels use the same. */
+/** The name of a sentinel's connections, without a suffix such as `-cmd`. Stock sentinels use the same. */
 export function clientNameOf(id: NodeId): string {
   return `sentinel-${id.slice(0, CLIENT_NAME_ID_LENGTH)}`;
 }

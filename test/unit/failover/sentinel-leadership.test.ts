@@ -114,6 +114,7 @@ function around(nowMs: number): LeadershipFacts {
     reconfigurationTimeoutMs: 3000,
     isMasterLost: options.isMasterLost,
     isMasterClosed: false,
+    isMasterDown: false,
     masterSilentMs: 0,
     downAfterMs: 1000,
     successor: options.successor,

@@ -523,15 +523,6 @@ describe('SENTINEL FAILOVER', () => {
       expect(group.call('server-1', 'SET', 'key', 1)).toBe('OK');
       expect(group.masterAt('sentinel-1')).toBe('server-1');
     });
-
-    it('forces the failover if the master is frozen', () => {
-      const group = startWith(rules);
-      const fromMs = group.nowMs;
-      group.pause('server-1');
-      expect(failover(group)).toBe('OK');
-      expect(group.masterAt('sentinel-1')).not.toBe('server-1');
-      expect(group.nowMs - fromMs).toBeLessThan(5500);
-    });
   });
 
   it('is completed by the others if its sentinel dies while the master is fenced', () => {
