@@ -9,6 +9,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -47,6 +48,7 @@ async function logOfFailedStart(...options: string[]): Promise<string> {
   return stdout;
 }
 
+const dataFiles = (): string[] => readdirSync(directory).sort();
 const modeOf = (name: string): number => statSync(join(directory, name)).mode & 0o777;
 const logModes = (): Set<number> =>
   new Set(
@@ -69,25 +71,85 @@ test('new files are private, and a replaced one keeps its mode', async () => {
   await expect.poll(() => [modeOf('dump.rdb'), ...logModes()], { timeout: 30_000 }).toEqual([0o660, 0o660]);
 });
 
-test.each([
-  ['snapshot', SAVING, 'dump.rdb'],
-  ['AOF', LOGGING, 'appendonlydir'],
-])('a second server with the same %s exits, until the first has ended', async (_, options, name) => {
-  const first = await start(...options);
+test('a second server with the same AOF exits, until the first has ended', async () => {
+  const first = await start(...LOGGING);
   await first.client.ping();
-  expect(await logOfFailedStart(...options)).toContain(`${name} is in use by another server`);
+  expect(await logOfFailedStart(...LOGGING)).toContain('appendonlydir is in use by another server');
   await first.server.stop();
-  expect(await (await start(...options)).client.ping()).toBe('PONG');
+  expect(await (await start(...LOGGING)).client.ping()).toBe('PONG');
 });
 
-test("a server that saves nothing shares the directory, but writes no other server's files", async () => {
+test("a server shares the directory and the snapshot, but writes no other server's AOF", async () => {
   await (await start(...SAVING, ...LOGGING)).client.ping();
-  const { client } = await start();
-  await expect(client.save()).rejects.toThrow('ERR');
+  const names = readdirSync(join(directory, 'appendonlydir'));
+  const { server, client } = await start(...SAVING);
+  await client.set('key', 1);
+  expect(await client.save()).toBe('OK');
   await expect(client.config('SET', 'appendonly', 'yes')).rejects.toThrow('in use by another server');
-  expect(readdirSync(directory)).not.toContain('appendonlydir.unused');
-  const other = await start(...SAVING, '--dbfilename', 'other.rdb');
-  expect(await other.client.save()).toBe('OK');
+  await server.shutDown();
+  expect(readdirSync(join(directory, 'appendonlydir'))).toEqual(names);
+  expect(await logOfFailedStart(...LOGGING)).toContain('in use by another server');
+});
+
+test.each([
+  ['snapshots', SAVING],
+  ['an AOF', LOGGING],
+])("a replica with %s synchronizes in its master's directory, and leaves a snapshot", async (_, options) => {
+  const master = await start(...SAVING, '--repl-diskless-sync-delay', '0');
+  await master.client.set('key', 1);
+  await master.client.save();
+  const replica = await start(...options, '--replicaof', '127.0.0.1', String(master.server.port));
+  await expect.poll(() => replica.client.info(), { timeout: 30_000 }).toContain('master_link_status:up');
+  await replica.server.shutDown();
+  await master.server.stop();
+  expect(await (await start(...SAVING)).client.get('key')).toBe('1');
+});
+
+test('an orderly stop leaves only the snapshot and the AOF, also after a kill and after 0.7.0', async () => {
+  await (await start(...LOGGING)).server.stop();
+  for (const name of ['dump.rdb.lock', 'appendonlydir.unused']) writeFileSync(join(directory, name), '');
+  await (await start(...SAVING)).server.shutDown();
+  expect(dataFiles()).toEqual(['appendonlydir', 'dump.rdb']);
+  const { server, client } = await start(...SAVING, '--appendfilename', 'other.aof');
+  await client.config('SET', 'appendonly', 'yes');
+  await client.config('SET', 'appendonly', 'no');
+  await server.shutDown();
+  expect(dataFiles()).toEqual(['appendonlydir', 'dump.rdb']);
+});
+
+/** Kills a server whose AOF was switched on after its snapshot. */
+async function leaveNewerAof(): Promise<void> {
+  const { server, client } = await start(...SAVING, '--appendfsync', 'always');
+  await client.set('key', 'saved');
+  await client.save();
+  await client.config('SET', 'appendonly', 'yes');
+  await expect.poll(() => client.info(), { timeout: 30_000 }).toContain('aof_rewrite_in_progress:0');
+  await client.set('key', 'logged');
+  await server.stop();
+}
+
+test('after CONFIG SET appendonly in either direction a restart loads the newer file', async () => {
+  await leaveNewerAof();
+  const second = await start(...SAVING);
+  expect(await second.client.get('key')).toBe('logged');
+  expect(await second.client.config('GET', 'appendonly')).toEqual(['appendonly', 'no']);
+  await second.client.set('key', 'saved again');
+  await second.server.shutDown();
+  const third = await start(...SAVING, ...LOGGING);
+  expect(await third.client.getset('key', 'logged again')).toBe('saved again');
+  await third.client.config('SET', 'appendonly', 'no');
+  await third.client.set('key', 'last');
+  await third.server.shutDown();
+  expect(await (await start(...LOGGING)).client.get('key')).toBe('last');
+});
+
+test('a server exits if its older snapshot was copied into place again, and says how to load each file', async () => {
+  await leaveNewerAof();
+  const later = new Date(Date.now() + 60_000);
+  utimesSync(join(directory, 'dump.rdb'), later, later);
+  expect(await logOfFailedStart()).toMatch(/dump\.rdb and the AOF in .*appendonlydir .*To load the snapshot, move/);
+  renameSync(join(directory, 'appendonlydir'), join(directory, 'away'));
+  expect(await (await start()).client.get('key')).toBe('saved');
 });
 
 test('the incomplete end of an AOF is saved before it is removed', async () => {

@@ -320,7 +320,8 @@ export interface FileHandle {
 export type OpenMode = 'read' | 'create' | 'write' | 'append' | 'update';
 
 export interface FileLock {
-  release(): void;
+  /** @param removesFile the lock's file is deleted first, if possible */
+  release(removesFile?: boolean): void;
 }
 
 /**
@@ -360,6 +361,8 @@ export interface Disk {
   /** As {@link open}, synchronously. @param permissions those of a file that is created, whatever the umask is; by default it is private */
   openSync(path: string, mode: OpenMode, permissions?: number): FileHandle;
   readFileSync(path: string): Buffer;
+  /** Returns fewer bytes at the end of the file. */
+  readPartSync(path: string, offset: number, maxBytes: number): Buffer;
   /** As {@link replaceFile}, synchronously. */
   replaceFileSync(path: string, content: NewContent, mode: number): void;
   /**

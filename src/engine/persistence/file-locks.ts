@@ -1,15 +1,16 @@
 /**
- * Keeps two servers from writing the same data files. A file is replaced at each save, so its lock is a second file beside it.
+ * Keeps two servers from writing the same AOF or group file. These are replaced at times, so each lock is a second file beside them.
+ * Snapshots need no lock, because a rename puts each in place whole. So servers can share one, as in Redis.
  *
- * A server locks at its start what it is configured to write, and anything else before it first writes it. So servers that save
- * nothing can share a directory.
+ * A server locks at its start what it is configured to write, and anything else before it first writes it. An orderly stop removes the
+ * lock files, because Redis's image does not take over a directory that has unknown files.
  */
 import type { FileLock } from '../../base/platform/platform.js';
 import { textFromBytes } from '../../base/resp/ascii.js';
 import type { Server } from '../server/server.js';
 
 /** The directives that name the files. nodes.conf has its own lock (cluster/nodes-file/lock.ts). */
-export type LockedFile = 'dbfilename' | 'appenddirname' | 'durable-group-file';
+export type LockedFile = 'appenddirname' | 'durable-group-file';
 
 export class FileInUseError extends Error {
   override readonly name = 'FileInUseError';
@@ -30,7 +31,6 @@ export class FileLocks {
     const { values } = this.server.config;
     const files: readonly (LockedFile | false)[] = [
       values.appendonly && 'appenddirname',
-      values.save.length > 0 && values.dbfilename !== '' && 'dbfilename',
       values['min-replicas-to-acknowledge'] > 0 && 'durable-group-file',
     ];
     for (const file of files) {
@@ -48,35 +48,57 @@ export class FileLocks {
 
   /** Returns why this server must not write the file, or null. */
   tryAcquire(file: LockedFile): string | null {
-    const { config, platform, administration } = this.server;
-    // No lock is needed under `vedette serve`, because the member has locked its whole directory.
-    if (administration !== null || platform.disk.lockSync === undefined) return null;
-    const { values } = config;
-    const absolute = (name: string): string => platform.disk.absolutePath(textFromBytes(name));
-    const name = values[file];
-    const path = absolute(
-      file === 'appenddirname' ? logLockName(name, values.appendfilename) : `${name}.lock`,
-    );
+    const path = this.pathOf(file);
     const former = this.held.get(file);
     if (former?.path === path) return null;
-    const outcome = platform.disk.lockSync(path);
+    const outcome = this.lock(path);
     if (outcome === 'taken')
-      return `${absolute(name)} is in use by another server. Stop that server, or give this one another dir or ${file}.`;
-    former?.lock?.release();
+      return `${this.absolute(this.server.config.values[file])} is in use by another server. Stop that server, or give this one another dir or ${file}.`;
+    this.release(file);
     this.held.set(file, { path, lock: outcome === 'unsupported' ? null : outcome });
     return null;
   }
 
   isHeldByOther(file: LockedFile): boolean {
-    const probe = new FileLocks(this.server);
-    const problem = this.held.has(file) ? null : probe.tryAcquire(file);
-    probe.releaseAll();
-    return problem !== null;
+    return !this.held.has(file) && this.probe(this.pathOf(file), false) === 'taken';
+  }
+
+  release(file: LockedFile): void {
+    this.held.get(file)?.lock?.release(true);
+    this.held.delete(file);
   }
 
   /** Needed at shutdown, because the next server may start as soon as this one has closed its port. */
   releaseAll(): void {
-    for (const { lock } of this.held.values()) lock?.release();
-    this.held.clear();
+    // A killed server leaves its lock files, and 0.7.0 has left one for the snapshot too.
+    this.probe(this.absolute(`${this.server.config.values.dbfilename}.lock`), true);
+    for (const file of ['appenddirname', 'durable-group-file'] as const) {
+      if (this.held.has(file)) this.release(file);
+      else this.probe(this.pathOf(file), true);
+    }
+  }
+
+  /** Takes and releases the lock of an existing file. */
+  private probe(path: string, removesFile: boolean): 'taken' | 'free' {
+    if (this.server.platform.disk.statusSync(path) === null) return 'free';
+    const outcome = this.lock(path);
+    if (typeof outcome !== 'string') outcome.release(removesFile);
+    return outcome === 'taken' ? 'taken' : 'free';
+  }
+
+  private lock(path: string): FileLock | 'taken' | 'unsupported' {
+    const { platform, administration } = this.server;
+    // No lock is needed under `vedette serve`, because the member has locked its whole directory.
+    return (administration === null ? platform.disk.lockSync?.(path) : undefined) ?? 'unsupported';
+  }
+
+  private pathOf(file: LockedFile): string {
+    const { values } = this.server.config;
+    const name = values[file];
+    return this.absolute(file === 'appenddirname' ? logLockName(name, values.appendfilename) : `${name}.lock`);
+  }
+
+  private absolute(name: string): string {
+    return this.server.platform.disk.absolutePath(textFromBytes(name));
   }
 }

@@ -11,6 +11,7 @@ import { persistenceCommands, persistenceDebugSubcommands } from './commands.js'
 import { DiscardedDatasetState } from './discarded-dataset-state.js';
 import { hasOnlyCopy } from './last-data-copy-check.js';
 import { FileLocks } from './file-locks.js';
+import { FileOrder, type StartFile } from './file-order.js';
 import { followFreeSpace } from './free-space.js';
 import { Loading } from './loading.js';
 import type { SnapshotFacts } from './loading/keyspace-loader.js';
@@ -32,6 +33,10 @@ export class Persistence {
   readonly replicaSnapshots: ReplicaSnapshots;
   /** False after DEBUG SET-SKIP-CHECKSUM-VALIDATION: RESTORE then accepts payloads with a wrong checksum. */
   verifiesChecksums = true;
+  private readonly order: FileOrder;
+  private startFile: StartFile | null = null;
+  /** Whether `appendonly` is yes only until the start has loaded the AOF. */
+  private isAofOnlyLoaded = false;
 
   constructor(private readonly server: Server) {
     this.snapshots = new Snapshots(server);
@@ -40,7 +45,8 @@ export class Persistence {
     this.locks = new FileLocks(server);
     // The AOF is created before Saving, so that a shutdown makes the AOF durable before it takes a last snapshot.
     this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries, this.locks);
-    this.saving = new Saving(server, this.snapshots, this.temporaries, this.locks);
+    this.saving = new Saving(server, this.snapshots, this.temporaries);
+    this.order = new FileOrder(server, this.aof, this.saving, this.locks);
     this.datasetLoss = new DiscardedDatasetState(server, () => this.saving.path);
     this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
     followFreeSpace(server, () => this.aof.path);
@@ -90,19 +96,36 @@ export class Persistence {
   }
 
   /**
-   * Loads the dataset when the server starts: from the AOF if it is enabled, otherwise from the snapshot file if there is one. An AOF that
-   * does not exist yet is written from that file. Clients get -LOADING meanwhile.
+   * Decides between the AOF and the snapshot, at its first call. That precedes the checks and repairs of the AOF, which need `appendonly`.
+   * @returns the reason why the server must not start, or null
+   */
+  chooseStartFile(): string | null {
+    const { config } = this.server;
+    const choice = (this.startFile ??= this.order.chooseAtStart());
+    if (choice.loads === 'nothing') return choice.problem;
+    if (choice.loads === 'aof' && !config.values.appendonly) {
+      this.isAofOnlyLoaded = this.aof.directory.mayReplaceFiles = true;
+      config.assign('appendonly', true);
+      return this.locks.tryAcquire('appenddirname');
+    }
+    return null;
+  }
+
+  /**
+   * Loads the dataset when the server starts, from the file of {@link chooseStartFile} if it exists. An enabled AOF that is missing or older
+   * is written from the snapshot. Clients get -LOADING meanwhile.
    * @param done called with the text of the error, or with null and the facts of the snapshot; these are null without a file, and for an
    * AOF whose position in the replication stream is unknown or not to be used
    */
   loadAtStart(done: (problem: string | null, facts: SnapshotFacts | null) => void): void {
     const { server, aof } = this;
+    const conflict = this.chooseStartFile();
+    if (conflict !== null) return done(conflict, null);
     const { appendonly } = server.config.values;
     const isOnlyCopy = appendonly && hasOnlyCopy(server) && server.administration === null;
     const loss = isOnlyCopy ? aof.unloaded.lostManifestProblem : null;
     if (loss !== null) return done(loss, null);
     if (!appendonly) {
-      this.warnOfUnusedLog();
       this.loadSnapshot(done);
     } else if (this.beginsLogFromSnapshot) {
       this.loadSnapshot((problem, facts) => {
@@ -111,9 +134,10 @@ export class Persistence {
         if (problem === null) aof.beginFromSnapshot();
       });
     } else {
-      aof.loadAtStart((problem, position) =>
-        done(problem, position !== null && this.resumesFromLog ? factsOf(position) : null),
-      );
+      aof.loadAtStart((problem, position) => {
+        done(problem, position !== null && this.resumesFromLog ? factsOf(position) : null);
+        if (problem === null && this.isAofOnlyLoaded) this.closeLoadedAof();
+      });
       this.hasFoundLog = !aof.isNew;
     }
   }
@@ -122,17 +146,18 @@ export class Persistence {
   private get beginsLogFromSnapshot(): boolean {
     const { administration, config, role } = this.server;
     const { unloaded } = this.aof;
+    if (this.startFile?.loads === 'snapshot') return true;
     if (administration !== null && (role === 'replica' || config.values['cluster-enabled'])) return false;
     return unloaded.isGuarded && !unloaded.hasAof && unloaded.hasSnapshot;
   }
 
-  private warnOfUnusedLog(): void {
-    const { unloaded, path } = this.aof;
-    if (!unloaded.isGuarded || !unloaded.hasAof || this.locks.isHeldByOther('appenddirname')) return;
-    this.server.log.warning(
-      `The AOF in ${path} is not loaded, because appendonly is no. If it has your data, restart with appendonly yes.`,
-    );
-    unloaded.markAofUnused();
+  private closeLoadedAof(): void {
+    const { config } = this.server;
+    config.assign('appendonly', false);
+    // The AOF may be that of another server in this directory.
+    this.aof.close(() => {
+      if (!config.values.appendonly && !this.aof.rewrites.isRunning) this.locks.release('appenddirname');
+    });
   }
 
   private loadSnapshot(done: (problem: string | null, facts: SnapshotFacts | null) => void): void {

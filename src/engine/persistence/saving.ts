@@ -14,7 +14,6 @@ import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotFile, SynchronousSnapshotFile, type SnapshotTarget } from './snapshot/snapshot-file.js';
 import type { SnapshotWalk } from './snapshot/snapshot-walk.js';
 import { UnwritableData, type SnapshotFormat } from './snapshot/rdb-version-choice.js';
-import type { FileLocks } from './file-locks.js';
 import type { TemporaryFile, TemporaryFiles } from './temporary-files.js';
 
 const MISCONF =
@@ -36,6 +35,9 @@ interface RunningSave {
 
 export class Saving {
   readonly idleListeners: (() => void)[] = [];
+  /** Called before and after each save, also a synchronous one. */
+  readonly beginListeners: (() => void)[] = [];
+  readonly endListeners: ((isSaved: boolean) => void)[] = [];
   private running: RunningSave | null = null;
   private isScheduled = false;
   /**
@@ -56,7 +58,6 @@ export class Saving {
     private readonly server: Server,
     private readonly snapshots: Snapshots,
     private readonly temporaries: TemporaryFiles,
-    private readonly locks: FileLocks,
   ) {
     server.persistenceStatus.lastSaveAtMs = server.nowMs;
     this.lastSuccessAtMs = server.steadyClock.nowMs();
@@ -96,12 +97,14 @@ export class Saving {
     const version = snapshots.preferredVersion;
     // Inside a transaction the dataset has writes that are not in the replication stream yet, so it corresponds to no stream position.
     const frame = snapshots.newFileFrame(version, server.propagation.isEmpty ? position : null);
+    for (const listener of this.beginListeners) listener();
     const file = new SynchronousSnapshotFile(this.target(this.blocker), frame);
     if (file.error === null) {
       const walk = snapshots.begin(file, version);
       walk.runToEnd((ms) => processes.blockingSleep(ms));
     }
     server.persistenceStatus.saves++;
+    for (const listener of this.endListeners) listener(file.error === null);
     if (file.error !== null) {
       server.log.warning(`Failed to save the DB: ${file.error.message}`);
       return file.error;
@@ -127,6 +130,7 @@ export class Saving {
     this.isScheduled = false;
     const startedAtMs = server.steadyClock.nowMs();
     this.lastAttemptAtMs = startedAtMs;
+    for (const each of this.beginListeners) each();
     const file: SnapshotFile = new SnapshotFile(
       server.platform,
       this.target(forReplicas === null ? this.blocker : null),
@@ -167,7 +171,7 @@ export class Saving {
     if (running === null) return;
     running.walk.abort(reason);
     running.file.onAborted();
-    this.ended(running);
+    this.ended(running, false);
     this.server.log.warning(`Background saving aborted: ${reason}`);
     running.listener(new Error(reason));
     for (const listener of this.idleListeners) listener();
@@ -177,7 +181,7 @@ export class Saving {
     const { server } = this;
     const { persistenceStatus: status, log } = server;
     if (error !== null) running.walk.abort(error.message);
-    this.ended(running);
+    this.ended(running, error === null);
     if (error === null) {
       log.notice('DB saved on disk');
       log.notice('Background saving terminated with success');
@@ -191,11 +195,12 @@ export class Saving {
     for (const listener of this.idleListeners) listener();
   }
 
-  private ended(running: RunningSave): void {
+  private ended(running: RunningSave, isSaved: boolean): void {
     const { persistenceStatus: status, steadyClock } = this.server;
     this.running = null;
     status.backgroundSaveInProgress = false;
     status.lastBackgroundSaveSeconds = Math.floor((steadyClock.nowMs() - running.startedAtMs) / 1000);
+    for (const listener of this.endListeners) listener(isSaved);
   }
 
   private saved(dirtyAtStart: number): void {
@@ -272,7 +277,6 @@ export class Saving {
   private target(blocker: UnwritableData | null): SnapshotTarget {
     const createTemporary = (): TemporaryFile => {
       if (blocker !== null) throw blocker;
-      this.locks.acquire('dbfilename');
       return this.temporaries.create('snapshot');
     };
     return { createTemporary, path: this.path };

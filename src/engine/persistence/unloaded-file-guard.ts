@@ -2,14 +2,11 @@
  * A start loads either the snapshot or the AOF. After a change of `appendonly` the other one may have the only copy of some writes,
  * so with `data-loss-guards` it is set aside before anything replaces it.
  */
-import { systemErrorText } from '../../base/platform/system-errors.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import type { Server } from '../server/server.js';
 import type { AofDirectory } from './aof/aof-directory.js';
 
 const MAX_KEPT = 3;
-const MARKER_TEXT =
-  'The server has run without its AOF, so the snapshot may have writes that the AOF lacks.\n';
 const LOG_FILE = /^\.(?:\d+\.(?:base\.(?:rdb|aof)|incr\.aof|failed-sync-\d+)|journal-[ab])$/;
 /** A base without keys has only its header. */
 const EMPTY_BASE_BYTES = 256;
@@ -51,38 +48,14 @@ export class UnloadedFileGuard {
     );
   }
 
-  markAofUnused(): void {
-    if (!this.isGuarded || !this.hasAof) return;
-    const { platform, log } = this.server;
-    try {
-      // The next save syncs this directory.
-      platform.disk.writeFileSync(this.markerPath, Buffer.from(MARKER_TEXT));
-    } catch (error) {
-      log.warning(`Can't write ${this.markerPath}: ${systemErrorText(error)}`);
-    }
-  }
-
-  /** Records that the AOF has the whole dataset again. If a power failure undoes this, a snapshot is only kept needlessly. */
-  markAofUsed(): void {
-    const { platform, log } = this.server;
-    try {
-      if (this.isFile(this.markerPath)) platform.disk.unlinkSync(this.markerPath);
-    } catch (error) {
-      log.warning(`Can't remove ${this.markerPath}: ${systemErrorText(error)}`);
-    }
-  }
-
-  /** Called before the AOF is loaded, because the next save replaces the snapshot. @throws the system's error */
+  /** Called before the AOF is loaded instead of a newer snapshot, which the next save would replace. @throws the system's error */
   setAsideSnapshot(): void {
-    if (this.isGuarded && this.isFile(this.markerPath) && this.hasSnapshot) {
-      const name = textFromBytes(this.server.config.values.dbfilename);
-      const path = this.nextPath(this.directory.inDataDirectory(''), `${name}.unloaded-`);
-      this.server.platform.disk.renameSync(this.snapshotPath, path);
-      this.server.log.warning(
-        `This server has run without its AOF, so ${name} may have writes that the AOF lacks. The AOF is loaded, and the snapshot is kept in ${path}.`,
-      );
-    }
-    this.markAofUsed();
+    const name = textFromBytes(this.server.config.values.dbfilename);
+    const path = this.nextPath(this.directory.inDataDirectory(''), `${name}.unloaded-`);
+    this.server.platform.disk.renameSync(this.snapshotPath, path);
+    this.server.log.warning(
+      `This server has run without its AOF, so ${name} may have writes that the AOF lacks. The AOF is loaded, and the snapshot is kept in ${path}.`,
+    );
   }
 
   /** Called before a server that has not loaded its AOF writes another one. @throws the system's error */
@@ -133,10 +106,6 @@ export class UnloadedFileGuard {
 
   private get snapshotPath(): string {
     return this.directory.inDataDirectory(this.server.config.values.dbfilename);
-  }
-
-  private get markerPath(): string {
-    return `${this.directory.path}.unused`;
   }
 
   private isFile(path: string): boolean {

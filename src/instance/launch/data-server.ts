@@ -111,9 +111,9 @@ export function composeDataServer(dependencies: ServiceDependencies): DataServic
           loads ? persistence.loadAtStart(onLoaded) : onLoaded(null, null),
         );
       };
-      const claimProblem = checkFailedSyncs(server, persistence.aof);
-      if (claimProblem === null) persistence.aof.recover(load, () => giveUpClaim(server));
-      else load(claimProblem);
+      const fileProblem = persistence.chooseStartFile() ?? checkFailedSyncs(server, persistence.aof);
+      if (fileProblem === null) persistence.aof.recover(load, () => giveUpClaim(server));
+      else load(fileProblem);
       warmUpConfigRewrite(server);
       learnAddressesOfGroup(server, replication);
     },

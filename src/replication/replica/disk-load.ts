@@ -182,18 +182,19 @@ export class DiskLoad implements SnapshotLoad {
     file.discard();
   }
 
-  /** The snapshot file has the former dataset. Without save points nothing would keep a new one current, so it is removed. */
+  /** The snapshot file has the former dataset. Without save points nothing would keep a new one current, so a member removes it. */
   private renewSnapshot(): void {
     const { config, platform, log, administration, persistenceStatus } = this.context.server;
-    const { saving, locks } = this.context.persistence;
+    const { saving } = this.context.persistence;
     const { path } = saving;
     // In a member's directory it may be an operator's file, unless this process has saved it.
     if (administration !== null && persistenceStatus.saves === 0) return;
     if (config.values.save.length > 0) return saving.schedule();
     try {
       if (platform.disk.statusSync(path)?.isFile !== true) return;
-      locks.acquire('dbfilename');
-      platform.disk.unlinkSync(path);
+      // Another server may share the file, and have no other.
+      if (administration === null) saving.schedule();
+      else platform.disk.unlinkSync(path);
     } catch (error) {
       log.warning(`Can't remove the outdated ${path}: ${systemErrorText(error)}`);
     }
@@ -217,7 +218,6 @@ export class DiskLoad implements SnapshotLoad {
       );
     };
     try {
-      persistence.locks.acquire('dbfilename');
       file.replace(path);
       if (values['rdb-del-sync-files'] && values.save.length === 0) {
         server.log.notice(

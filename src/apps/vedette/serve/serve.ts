@@ -166,14 +166,12 @@ function announce(log: Logger, access: AccessSettings, self: MemberName, lastSha
   log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
 }
 
-/** Refuses a directory in which a manually started server runs. Such a server locks only its own files. */
+/** Refuses a directory in which a manually started server writes its AOF. Such a server does not lock the directory. */
 function refuseRunningServer(disk: Disk, directory: string): void {
-  for (const name of [logLockName('appendonlydir', 'appendonly.aof'), 'dump.rdb.lock']) {
-    const path = join(directory, name);
+  const path = join(directory, logLockName('appendonlydir', 'appendonly.aof'));
     if (disk.statusSync(path) !== null && disk.lockSync?.(path) === 'taken')
       throw new ServeError(
         'BAD_FOLDER',
         `the directory ${directory} is in use by a running vedette-server. Stop it, or give another --dir.`,
       );
-  }
 }

@@ -77,6 +77,10 @@ export class FileDisk implements Disk {
     return this.machine.readFileSync(this.absolutePath(path));
   }
 
+  readPartSync(path: string, offset: number, maxBytes: number): Buffer {
+    return this.machine.readPartSync(this.absolutePath(path), offset, maxBytes);
+  }
+
   replaceFileSync(path: string, content: NewContent, mode: number): void {
     this.machine.replaceFileSync(this.absolutePath(path), content, mode);
   }

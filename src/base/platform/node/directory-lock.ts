@@ -7,12 +7,12 @@
  * copy a directory with a socket, and because it does not reach other machines.
  */
 import { spawnSync } from 'node:child_process';
-import { closeSync, constants, openSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { FileLock } from '../platform.js';
 import { PRIVATE_FILE_MODE } from '../backup-storage.js';
 import { isSystemError } from '../system-errors.js';
-import { hasOtherListener, listenOnLockSocket } from './socket-lock.js';
+import { hasOtherListener, listenOnLockSocket, removeIfPossible } from './socket-lock.js';
 
 /** `unsupported`: neither the system nor the file system gives a lock. */
 export type LockOutcome = 'locked' | 'taken' | 'unsupported';
@@ -39,18 +39,31 @@ export function lockFile(
   path: string,
   held: readonly number[] = [],
 ): FileLock | Exclude<LockOutcome, 'locked'> {
-  const fileLock = lock(path, O_RDWR | O_CREAT);
+  let fileLock = lock(path, O_RDWR | O_CREAT);
+  // The former holder may have removed the file since it was opened, and a lock on a removed file excludes nobody.
+  if (typeof fileLock === 'number' && !isAtPath(fileLock, path)) {
+    closeSync(fileLock);
+    fileLock = lock(path, O_RDWR | O_CREAT);
+  }
   const descriptors = typeof fileLock === 'number' ? [...held, fileLock] : [...held];
   const needsSocket = descriptors.length === 0 && fileLock !== 'taken' && process.platform !== 'win32';
   const socket = needsSocket ? listenOnLockSocket(path) : null;
-  const release = (): void => {
+  const release = (removesFile = false): void => {
+    // Windows cannot remove a locked file, so there the removal comes last, and fails if another process has the lock by then.
+    if (removesFile && process.platform !== 'win32') removeIfPossible(path);
     for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
+    if (removesFile && process.platform === 'win32') removeIfPossible(path);
     socket?.release();
   };
   if (fileLock !== 'taken' && !hasOtherListener(path, socket))
     return descriptors.length > 0 || socket !== null ? { release } : 'unsupported';
   release();
   return 'taken';
+}
+
+function isAtPath(descriptor: number, path: string): boolean {
+  if (process.platform === 'win32') return true;
+  return statSync(path, { throwIfNoEntry: false })?.ino === fstatSync(descriptor).ino;
 }
 
 /** Returns the descriptor that holds the lock. */

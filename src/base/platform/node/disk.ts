@@ -3,6 +3,7 @@ import {
   accessSync,
   appendFileSync,
   close,
+  closeSync,
   constants,
   existsSync,
   fchmodSync,
@@ -12,6 +13,7 @@ import {
   readdirSync,
   readFile,
   readFileSync,
+  readSync,
   rename,
   renameSync,
   rm,
@@ -127,6 +129,16 @@ export class NodeDisk implements Disk {
 
   readFileSync(path: string): Buffer {
     return readFileSync(path);
+  }
+
+  readPartSync(path: string, offset: number, maxBytes: number): Buffer {
+    const descriptor = openSync(path, 'r');
+    try {
+      const bytes = Buffer.alloc(maxBytes);
+      return bytes.subarray(0, readSync(descriptor, bytes, 0, maxBytes, offset));
+    } finally {
+      closeSync(descriptor);
+    }
   }
 
   replaceFileSync(path: string, content: NewContent, mode: number): void {

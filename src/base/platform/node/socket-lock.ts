@@ -94,8 +94,8 @@ function socketsIn(directory: string): string[] {
   }
 }
 
-/** A dead socket locks nothing, so it may stay on a disk that has become read-only. */
-function removeIfPossible(path: string): void {
+/** A dead socket or a released file locks nothing, so it may stay on a disk that has become read-only. */
+export function removeIfPossible(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch (error) {

@@ -38,6 +38,8 @@ export class AofDirectory {
   chooseKept: () => readonly AofFile[] = () => [];
   /** Called before a rewrite replaces files that this process has not loaded. */
   beforeReplacingEarlier: () => void = () => undefined;
+  /** Called as soon as a restart would load the base of a rewrite. @param isSavedSince a save has begun after that base's point in time */
+  onNewBase: (isSavedSince: boolean) => void = () => undefined;
   readonly watermark: WatermarkFile;
   readonly failedSyncs: FailedFsyncs;
   private current: Manifest = EMPTY_MANIFEST;
@@ -46,7 +48,7 @@ export class AofDirectory {
   private isLoaded = false;
   private journalRemovals = 0;
   /** The first change is in progress, and the others wait. */
-  private readonly changes: { readonly change: ManifestChange; readonly done: Done }[] = [];
+  private readonly changes: { readonly change: ManifestChange; readonly done: Done; readonly onRenamed?: () => void }[] = [];
 
   constructor(
     private readonly config: ServerConfig,
@@ -143,9 +145,10 @@ export class AofDirectory {
   /**
    * Changes the manifest when the earlier changes have ended.
    * @param done called when the new manifest is durable. After an error {@link manifest} says which one the directory has.
+   * @param onRenamed called when the new manifest is in place, before it is durable
    */
-  update(change: ManifestChange, done: Done): void {
-    this.changes.push({ change, done });
+  update(change: ManifestChange, done: Done, onRenamed?: () => void): void {
+    this.changes.push({ change, done, onRenamed });
     if (this.changes.length === 1) this.beginChange();
   }
 
@@ -190,6 +193,7 @@ export class AofDirectory {
       file.discard();
       if (problem !== null) return done(problem);
       this.current = manifest;
+      this.changes[0].onRenamed?.();
       this.disk.syncDirectory(this.path, done);
     });
   }

@@ -44,6 +44,8 @@ export class Aof implements RewrittenAof {
   readonly durableListeners: (() => void)[] = [];
   /** Called when an AOF that accepts commands opens, and when it closes. */
   readonly openListeners: (() => void)[] = [];
+  /** Called before CONFIG SET switches the AOF on or off. */
+  readonly switchListeners: (() => void)[] = [];
   readonly rewrites: RewriteScheduler;
   readonly directory: AofDirectory;
   readonly unloaded: UnloadedFileGuard;
@@ -119,12 +121,12 @@ export class Aof implements RewrittenAof {
       if (this.syncsEveryWrite) this.log?.awaitEarlierWrites();
     });
     config.applyWith(['appendonly'], (_names, done) => {
+      for (const listener of this.switchListeners) listener();
       if (config.values.appendonly)
         return done(
           locks.tryAcquire('appenddirname') ??
             (this.turnOn() ? null : 'Unable to turn on AOF. Check server logs.'),
         );
-      if (!locks.isHeldByOther('appenddirname')) this.unloaded.markAofUnused();
       done(this.turnOff());
     });
     config.applyWith(
@@ -147,6 +149,11 @@ export class Aof implements RewrittenAof {
 
   get isOpen(): boolean {
     return this.log !== null;
+  }
+
+  /** Whether a switched-off AOF is still being written. */
+  get isClosing(): boolean {
+    return this.closingLogs > 0;
   }
 
   get bufferedBytes(): number {
@@ -247,7 +254,6 @@ export class Aof implements RewrittenAof {
     const startedAtMs = this.server.platform.clock.monotonicMs();
     try {
       readAofAtStart(this.server, this.directory);
-      this.unloaded.setAsideSnapshot();
       this.isNew = isEmptyManifest(this.directory.manifest);
       if (!this.unloaded.hasAof && this.server.administration === null) this.unloaded.setAsideAof();
     } catch (error) {
@@ -283,7 +289,11 @@ export class Aof implements RewrittenAof {
    */
   beginFromSnapshot(): void {
     const { server } = this;
-    server.log.notice('There is no AOF. Writing it from the loaded snapshot.');
+    server.log.notice(
+      this.unloaded.hasAof
+        ? 'Writing a new AOF from the loaded snapshot.'
+        : 'There is no AOF. Writing it from the loaded snapshot.',
+    );
     this.isFromSnapshot = true;
     // The files of an AOF whose manifest is missing may have later writes.
     this.directory.mayReplaceFiles = false;
@@ -396,10 +406,7 @@ export class Aof implements RewrittenAof {
     if (succeeded) {
       if (mode === 'begin' && this.state === 'starting' && this.log?.hasFailedToSync === false)
         this.complete();
-      if (mode === 'begin' && this.state === 'on') {
-        this.endFromSnapshot();
-        this.unloaded.markAofUsed();
-      }
+      if (mode === 'begin' && this.state === 'on') this.endFromSnapshot();
       this.baseBytes = this.sizeBytes;
       this.lacksChanges &&= this.server.persistenceStatus.aofRewriteScheduled;
     }

@@ -53,6 +53,8 @@ export class Rewrite {
   private file: SnapshotFile | null = null;
   private isBehind = false;
   private isConverting = false;
+  /** The number of saves before the base's point in time. */
+  private earlierSaves = 0;
 
   constructor(
     private readonly server: Server,
@@ -175,6 +177,7 @@ export class Rewrite {
       return false;
     }
     this.state = 'writing';
+    this.earlierSaves = server.persistenceStatus.saves;
     return true;
   }
 
@@ -262,6 +265,7 @@ export class Rewrite {
           owner.onDone(null);
         });
       },
+      () => directory.onNewBase(server.persistenceStatus.saves > this.earlierSaves),
     );
   }
 

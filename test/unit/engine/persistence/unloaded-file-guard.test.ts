@@ -49,7 +49,7 @@ it('without the guards appendonly yes starts empty, as in Redis', () => {
 });
 
 it('an AOF that a restart has not loaded is kept when another one is written', () => {
-  switchLog('yes');
+  restart('yes');
   server.call('SET', 'logged', 'only here');
   restart('no');
   expect([server.call('GET', 'logged'), server.logged.join()]).toEqual([
@@ -65,6 +65,7 @@ it('an AOF that a restart has not loaded is kept when another one is written', (
 it('only the last three unloaded logs are kept', () => {
   for (let count = 0; count < 5; count++) {
     switchLog('yes');
+    restart('yes');
     restart('no');
   }
   const kept = server.process.disk
@@ -73,12 +74,12 @@ it('only the last three unloaded logs are kept', () => {
   expect(kept.sort()).toEqual([2, 3, 4].map((number) => `appendonly.aof.unloaded-${number}`));
 });
 
-it('a snapshot that is newer than a switched-off AOF is kept when that AOF is loaded', () => {
+it('a durable server loads its AOF, and keeps a snapshot from after that was switched off', () => {
   switchLog('yes');
   switchLog('no');
   server.call('SET', 'newer', '1');
   server.call('SAVE');
-  restart('yes');
+  restart('yes', { 'min-replicas-to-acknowledge': '1' });
   server.call('SAVE');
   expect(server.call('GET', 'newer')).toBeNull();
   expect(server.disk.text('/server/dump.rdb.unloaded-1')).toContain('newer');

@@ -132,6 +132,10 @@ export class ProcessDisk implements Disk {
     return this.block('read', () => this.read(path));
   }
 
+  readPartSync(path: string, offset: number, maxBytes: number): Buffer {
+    return this.readFileSync(path).subarray(offset, offset + maxBytes);
+  }
+
   replaceFileSync(path: string, content: NewContent, mode: number): void {
     const where = this.absolutePath(path);
     const endWriting = this.system.writers.begin(where, where, this.owner);
