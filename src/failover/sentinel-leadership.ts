@@ -245,12 +245,7 @@ export class SentinelLeadership {
     }
   }
 
-  #onMasterRefusal(
-    text: string,
-    nowMs: number,
-    facts: LeadershipFacts,
-    actions: LeadershipAction[],
-  ): void {
+  #onMasterRefusal(text: string, nowMs: number, facts: LeadershipFacts, actions: LeadershipAction[]): void {
     const stage = this.#stage;
     if (this.#method !== 'switchover' || (stage.name !== 'awaiting-promotion' && stage.name !== 'draining'))
       return;

@@ -147,7 +147,9 @@ test('a server exits if its older snapshot was copied into place again, and says
   await leaveNewerAof();
   const later = new Date(Date.now() + 60_000);
   utimesSync(join(directory, 'dump.rdb'), later, later);
-  expect(await logOfFailedStart()).toMatch(/dump\.rdb and the AOF in .*appendonlydir .*To load the snapshot, move/);
+  expect(await logOfFailedStart()).toMatch(
+    /dump\.rdb and the AOF in .*appendonlydir .*To load the snapshot, move/,
+  );
   renameSync(join(directory, 'appendonlydir'), join(directory, 'away'));
   expect(await (await start()).client.get('key')).toBe('saved');
 });

@@ -95,7 +95,9 @@ export class FileLocks {
   private pathOf(file: LockedFile): string {
     const { values } = this.server.config;
     const name = values[file];
-    return this.absolute(file === 'appenddirname' ? logLockName(name, values.appendfilename) : `${name}.lock`);
+    return this.absolute(
+      file === 'appenddirname' ? logLockName(name, values.appendfilename) : `${name}.lock`,
+    );
   }
 
   private absolute(name: string): string {

@@ -26,7 +26,8 @@ import type { Saving } from './saving.js';
 /** A snapshot begins with its time and position, and ends with its checksum. */
 const SAMPLE_BYTES = 4096;
 
-export type StartFile = { readonly loads: 'aof' | 'snapshot' } | { readonly loads: 'nothing'; readonly problem: string };
+export type StartFile =
+  { readonly loads: 'aof' | 'snapshot' } | { readonly loads: 'nothing'; readonly problem: string };
 
 export class FileOrder {
   /** `current`: the AOF gets the dataset's writes. `behind`: the dataset has gone on from it. `unloaded`: the dataset does not come from it. */

@@ -471,7 +471,11 @@ export class InstanceLink {
     return new CommandLink(this.#dependencies.network, { host, port }, options, owner);
   }
 
-  #introduce(link: CommandLink, kind: 'cmd' | 'pubsub' | 'hello', auth = this.#dependencies.credentials()): void {
+  #introduce(
+    link: CommandLink,
+    kind: 'cmd' | 'pubsub' | 'hello',
+    auth = this.#dependencies.credentials(),
+  ): void {
     const { commandName, clientName } = this.#dependencies;
     if (auth !== null) link.send([commandName('AUTH'), ...auth], null);
     link.send([commandName('CLIENT'), 'SETNAME', `${clientName}-${kind}`], null);

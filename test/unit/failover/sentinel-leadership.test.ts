@@ -477,3 +477,16 @@ describe('in a durable group', () => {
     expect(actions).toContainEqual({ do: 'promote', replica: 'x', acceptsLoss: true });
   });
 });
+
+it.each(['BUSY running a script', 'LOADING the dataset'])(
+  'a planned failover promotes no replica if the master replies %s',
+  (text) => {
+    members = [member('x', { infoAtMs: 1000, masterLinkUp: true })];
+    leadership = new SentinelLeadership(toEpoch(7), 1000, 1000, 'planned-switchover');
+    const refusal = { kind: 'master-refused', text } as const;
+    const actions = [{ kind: 'look' } as const, refusal, refusal]
+      .flatMap((input) => leadership.step(input, 1001, around(1001)))
+      .filter((action) => action.do !== 'report');
+    expect(actions.map((action) => action.do)).toEqual(['switchover', 'fence', 'give-up']);
+  },
+);

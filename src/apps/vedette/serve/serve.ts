@@ -169,9 +169,9 @@ function announce(log: Logger, access: AccessSettings, self: MemberName, lastSha
 /** Refuses a directory in which a manually started server writes its AOF. Such a server does not lock the directory. */
 function refuseRunningServer(disk: Disk, directory: string): void {
   const path = join(directory, logLockName('appendonlydir', 'appendonly.aof'));
-    if (disk.statusSync(path) !== null && disk.lockSync?.(path) === 'taken')
-      throw new ServeError(
-        'BAD_FOLDER',
-        `the directory ${directory} is in use by a running vedette-server. Stop it, or give another --dir.`,
-      );
+  if (disk.statusSync(path) !== null && disk.lockSync?.(path) === 'taken')
+    throw new ServeError(
+      'BAD_FOLDER',
+      `the directory ${directory} is in use by a running vedette-server. Stop it, or give another --dir.`,
+    );
 }

@@ -48,7 +48,11 @@ export class AofDirectory {
   private isLoaded = false;
   private journalRemovals = 0;
   /** The first change is in progress, and the others wait. */
-  private readonly changes: { readonly change: ManifestChange; readonly done: Done; readonly onRenamed?: () => void }[] = [];
+  private readonly changes: {
+    readonly change: ManifestChange;
+    readonly done: Done;
+    readonly onRenamed?: () => void;
+  }[] = [];
 
   constructor(
     private readonly config: ServerConfig,

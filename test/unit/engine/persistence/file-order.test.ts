@@ -152,15 +152,18 @@ describe.each(SETTINGS)('a start with appendonly %s', (appendonly) => {
   });
 });
 
-it.each(SETTINGS)('an earlier snapshot that an operator restores is loaded, with the AOF switched to %s', (value) => {
-  switchAof('yes');
-  save('backup');
-  const backup = server.process.disk.readFileSync(SNAPSHOT);
-  switchAof(value);
-  save('mistake');
-  server.process.disk.replaceFileSync(SNAPSHOT, backup, 0o600);
-  expect(restart('no')).toBe('backup');
-});
+it.each(SETTINGS)(
+  'an earlier snapshot that an operator restores is loaded, with the AOF switched to %s',
+  (value) => {
+    switchAof('yes');
+    save('backup');
+    const backup = server.process.disk.readFileSync(SNAPSHOT);
+    switchAof(value);
+    save('mistake');
+    server.process.disk.replaceFileSync(SNAPSHOT, backup, 0o600);
+    expect(restart('no')).toBe('backup');
+  },
+);
 
 it('a server whose persistence was switched off starts empty', () => {
   switchAof('yes');
