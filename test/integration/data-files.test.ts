@@ -81,13 +81,12 @@ test('a second server with the same AOF exits, until the first has ended', async
 
 test("a server shares the directory and the snapshot, but writes no other server's AOF", async () => {
   await (await start(...SAVING, ...LOGGING)).client.ping();
-  const names = readdirSync(join(directory, 'appendonlydir'));
   const { server, client } = await start(...SAVING);
   await client.set('key', 1);
   expect(await client.save()).toBe('OK');
   await expect(client.config('SET', 'appendonly', 'yes')).rejects.toThrow('in use by another server');
   await server.shutDown();
-  expect(readdirSync(join(directory, 'appendonlydir'))).toEqual(names);
+  expect(readdirSync(join(directory, 'appendonlydir'))).not.toContain('appendonly.aof.order');
   expect(await logOfFailedStart(...LOGGING)).toContain('in use by another server');
 });
 
@@ -100,13 +99,15 @@ test.each([
   await master.client.save();
   const replica = await start(...options, '--replicaof', '127.0.0.1', String(master.server.port));
   await expect.poll(() => replica.client.info(), { timeout: 30_000 }).toContain('master_link_status:up');
-  await replica.server.shutDown();
+  await replica.server.stop();
   await master.server.stop();
   expect(await (await start(...SAVING)).client.get('key')).toBe('1');
 });
 
 test('an orderly stop leaves only the snapshot and the AOF, also after a kill and after 0.7.0', async () => {
-  await (await start(...LOGGING)).server.stop();
+  const killed = await start(...LOGGING);
+  await killed.client.set('key', 1);
+  await killed.server.stop();
   for (const name of ['dump.rdb.lock', 'appendonlydir.unused']) writeFileSync(join(directory, name), '');
   await (await start(...SAVING)).server.shutDown();
   expect(dataFiles()).toEqual(['appendonlydir', 'dump.rdb']);

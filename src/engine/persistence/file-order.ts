@@ -7,10 +7,9 @@
  */
 import { crc32 } from '../../base/platform/node/crc32.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import { textFromBytes } from '../../base/resp/ascii.js';
 import type { Server } from '../server/server.js';
 import type { Aof } from './aof/aof.js';
-import { incrementName } from './aof/manifest.js';
+import { ManifestError, parseManifest } from './aof/manifest.js';
 import type { FileLocks } from './file-locks.js';
 import {
   ANY_SNAPSHOT,
@@ -264,14 +263,15 @@ export class FileOrder {
   #aofEnd(): string {
     const { directory } = this.aof;
     const { disk } = this.server.platform;
-    if (disk.statusSync(directory.path) === null) return NONE;
-    const prefix = `${textFromBytes(directory.baseName)}.`;
-    let last = 0;
-    for (const name of disk.listDirectorySync(directory.path)) {
-      const match = name.startsWith(prefix) ? /^(\d+)\.incr\.aof$/.exec(name.slice(prefix.length)) : null;
-      if (match !== null) last = Math.max(last, Number(match[1]));
+    if (disk.statusSync(directory.manifestPath) === null) return NONE;
+    try {
+      const last = parseManifest(disk.readFileSync(directory.manifestPath).latin1Slice()).increments.at(-1);
+      return last === undefined ? 'base' : `${last.sequence}-${directory.sizeOf(last.name) ?? 0}`;
+    } catch (error) {
+      // A corrupt manifest is reported by the start that needs it.
+      if (error instanceof ManifestError) return NONE;
+      throw error;
     }
-    return `${last}-${directory.sizeOf(incrementName(directory.baseName, last)) ?? 0}`;
   }
 
   get #path(): string {

@@ -102,6 +102,7 @@ describe('a log that is switched on in the directory of an earlier log', () => {
       'appendonly.aof.1.base.rdb',
       'appendonly.aof.1.incr.aof',
       'appendonly.aof.manifest',
+      'appendonly.aof.order',
       'appendonly.aof.unloaded-1',
       'appendonly.aof.watermark',
     ]);
