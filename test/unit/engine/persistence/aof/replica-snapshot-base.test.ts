@@ -25,7 +25,6 @@ function filesOf({ process }: ReplicatedServer, folder: string): string[] {
 test.each(['an empty', 'a filled'])('%s replica writes the dataset once, and resumes from it', (kind) => {
   const { world, master, replica, restart } = setUp();
   if (kind === 'a filled') replica.call('SET', 'own', 1);
-  replica.call('SAVE');
   world.follow(replica, master);
   master.call('INCR', 'counter');
   world.advance(2000);
@@ -39,6 +38,14 @@ test.each(['an empty', 'a filled'])('%s replica writes the dataset once, and res
   expect(again.dataset()).toEqual(master.dataset());
   world.settle(master, again);
   expect(again.logged('Successful partial')).toHaveLength(1);
+});
+
+test('a replica without save points replaces an earlier snapshot by one of its new dataset', () => {
+  const { world, master, replica } = setUp();
+  replica.call('SAVE');
+  world.follow(replica, master);
+  world.advance(2000);
+  expect(replica.process.disk.readFileSync('dump.rdb').latin1Slice()).toContain('counter');
 });
 
 test('a power failure at any step leaves the old dataset or the new one, and the new one once the log counts', () => {
