@@ -111,7 +111,7 @@ function handleOptions(replication: Replication, client: Client, request: Reques
     if (option === 'verify') return replication.consistency.handleVerifyCommand(client, args[i + 1]);
     if (option === 'fingerprint')
       return reply.bulk(JSON.stringify(replication.consistency.participation(args[i + 1])));
-    if (option === 'dataset') return describeDataset(replication, client, options, args[i + 1]);
+    if (option === 'dataset') return describeDataset(client, options, args[i + 1]);
     if (option === 'dataset-verdict') return takeVerdict(replication, client, options, args[i + 1]);
     if (option === 'catch-up') {
       options.catchUpPosition = args[i + 1];
@@ -154,15 +154,10 @@ function handleOptions(replication: Replication, client: Client, request: Reques
 }
 
 /** REPLCONF DATASET runid: replies with sections of INFO, because the user of a replica needs no permission for that command. */
-function describeDataset(
-  { guard }: Replication,
-  { reply, server }: Client,
-  options: ReplconfOptions,
-  runId: string,
-): void {
+function describeDataset({ reply, server }: Client, options: ReplconfOptions, runId: string): void {
   if (!NODE_ID.test(runId)) return reply.error('ERR Invalid run id');
   // Before the end of the load this server does not know what it has.
-  if (server.persistenceStatus.loading !== null || guard.master.facts === null) return reply.error(LOADING);
+  if (server.persistenceStatus.loading !== null) return reply.error(LOADING);
   options.runId = runId;
   reply.bulk(server.info.render(['server', 'persistence', 'replication', 'keyspace']));
 }
