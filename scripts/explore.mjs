@@ -22,7 +22,8 @@ const MOST_BURSTS = 300;
  * fraction of the cost. Whole members get what their own work needs: lists, folders, users and proxies.
  */
 const KINDS = [
-  { name: 'bursts', percent: 15, explore: exploreBursts },
+  { name: 'bursts', percent: 10, explore: exploreBursts },
+  simulated(5, 'routines'),
   simulated(8, 'serve'),
   simulated(6, 'shards'),
   simulated(12, 'operator'),

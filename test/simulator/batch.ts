@@ -16,8 +16,8 @@ export interface SeedOutcome {
 
 export interface BatchOptions<RunKind extends string> {
   readonly runSeed: (kind: RunKind, seed: string) => Promise<SeedOutcome>;
-  /** The command that repeats one run. */
-  readonly replayCommand: (kind: RunKind, seed: string) => string;
+  /** The command that repeats one run; null: a failure is printed without it. */
+  readonly replayCommand: ((kind: RunKind, seed: string) => string) | null;
   readonly kinds: readonly RunKind[];
   readonly from: number;
   /** Runs of each kind. */
@@ -78,7 +78,7 @@ export class Batch<RunKind extends string> {
   }
 
   private async runKind(kind: RunKind): Promise<void> {
-    const { from, seeds, limitMs } = this.options;
+    const { from, seeds, limitMs, replayCommand } = this.options;
     const progress = (this.progress[kind] ??= { next: from, failed: [], ...INITIAL_PROGRESS });
     const sum = new CoverageSum(progress.coverage);
     const { clock } = this.platform;
@@ -92,7 +92,7 @@ export class Batch<RunKind extends string> {
       if (outcome.failure !== null) {
         progress.failed.push(progress.next);
         this.print(outcome.failure);
-        this.print(`Replay: ${this.options.replayCommand(kind, seed)}\n`);
+        if (replayCommand !== null) this.print(`Replay: ${replayCommand(kind, seed)}\n`);
       }
       progress.next++;
       progress.coverage = sum.toTotals();

@@ -15,9 +15,12 @@ import { RUN_KINDS, type AnyPlan, type Plan, type RunKind } from './plan/plan.js
 import { outcomeReport } from './report/outcome-report.js';
 import { shrink } from './report/shrink.js';
 import { mermaid } from './report/timeline.js';
+import { checkPlan, reportOfCheck } from './routines/check.js';
+import { routinePlanOf } from './routines/named-plans.js';
 import { run, type RunOptions, type RunOutcome } from './run/run.js';
 
-type Kind = AnyPlan['kind'] | 'shards' | 'operator';
+type SingleRunKind = AnyPlan['kind'] | 'shards' | 'operator';
+type Kind = SingleRunKind | 'routines';
 
 interface Flags {
   readonly seeds?: number;
@@ -31,10 +34,11 @@ interface Flags {
   readonly operator: readonly string[];
   readonly trace?: true;
   readonly mermaid?: true;
+  readonly brief?: true;
   readonly shrink: boolean;
 }
 
-const ALL_KINDS: readonly Kind[] = [...RUN_KINDS, 'serve', 'shards', 'operator'];
+const ALL_KINDS: readonly Kind[] = [...RUN_KINDS, 'serve', 'shards', 'operator', 'routines'];
 
 const DEFAULT_SEEDS = 100;
 
@@ -73,6 +77,7 @@ export async function runSimulator(
     )
     .option('--trace', 'with --seed: also print the logs of the members')
     .option('--mermaid', 'print a timeline as a Mermaid sequence diagram')
+    .option('--brief', 'print one line for each failed seed')
     .option('--no-shrink', 'print a failure with its whole plan')
     .configureOutput({
       writeOut: (text) => terminal.write(bytesFromText(text)),
@@ -101,10 +106,11 @@ function runBatch(
   kind: Kind | undefined,
   flags: Omit<Flags, 'kind'>,
 ): Promise<number> {
+  const replayCommand = (kind: Kind, seed: string): string =>
+    ['npm run simulate -- --kind', kind, '--seed', seed, ...drawingFlags(flags)].join(' ');
   const batch = new Batch<Kind>(platform, terminal, {
     runSeed: (kind, seed) => runSeed(kind, seed, flags),
-    replayCommand: (kind, seed) =>
-      ['npm run simulate -- --kind', kind, '--seed', seed, ...drawingFlags(flags)].join(' '),
+    replayCommand: flags.brief === true ? null : replayCommand,
     kinds: kind === undefined ? defaultKinds(flags) : [kind],
     from: flags.from,
     seeds: flags.seeds ?? (flags.minutes === undefined ? DEFAULT_SEEDS : Infinity),
@@ -115,8 +121,17 @@ function runBatch(
 }
 
 async function runSeed(kind: Kind, seed: string, flags: Omit<Flags, 'kind'>): Promise<SeedOutcome> {
-  const outcome = await run(drawingOf(flags)(kind, seed));
-  return { ...outcome, failure: outcome.violations.length === 0 ? null : await reportOf(outcome, flags) };
+  const outcome =
+    kind === 'routines' ? checkPlan(routinePlanOf(seed)) : await run(drawingOf(flags)(kind, seed));
+  if (outcome.violations.length === 0) return { ...outcome, failure: null };
+  if (flags.brief === true) {
+    const texts = outcome.violations.map(({ rule, text }) => `${rule}: ${text}`);
+    return { ...outcome, failure: `${kind} seed ${seed}: ${texts.join(' | ')}\n` };
+  }
+  return {
+    ...outcome,
+    failure: 'guarded' in outcome ? reportOfCheck(outcome) : await reportOf(outcome, flags),
+  };
 }
 
 async function runOne(
@@ -129,6 +144,11 @@ async function runOne(
   const onLogLine = (atMs: number, member: string, line: string): void =>
     print(`${(atMs / 1000).toFixed(3).padStart(9)} s  ${member.padEnd(11)} | ${line}\n`);
   const options: RunOptions = flags.trace === true ? { logLevel: 'debug', onLogLine } : {};
+  if (kind === 'routines') {
+    const check = checkPlan(routinePlanOf(seed), options.onLogLine);
+    print(reportOfCheck(check));
+    return check.violations.length === 0 ? 0 : 1;
+  }
   const outcome = await run(drawingOf(flags)(kind, seed), options);
   print(await reportOf(outcome, flags));
   return outcome.violations.length === 0 ? 0 : 1;
@@ -145,7 +165,7 @@ function defaultKinds({ durable = 'promised', fastMoves }: Omit<Flags, 'kind'>):
   return durable === 'promised' && fastMoves !== true ? ALL_KINDS : RUN_KINDS;
 }
 
-function drawingOf(flags: Omit<Flags, 'kind'>): (kind: Kind, seed: string) => AnyPlan {
+function drawingOf(flags: Omit<Flags, 'kind'>): (kind: SingleRunKind, seed: string) => AnyPlan {
   const draw = basicDrawingOf(flags);
   return (kind, seed) => {
     if (kind === 'operator') return drawOperatorPlan(seed, flags.operator);

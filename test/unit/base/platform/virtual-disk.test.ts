@@ -509,3 +509,15 @@ describe('a second writer of a file', () => {
     expect(write(next, open(next, PATH, 'append'), 'text')).toBeNull();
   });
 });
+
+test('a disk with a size takes the bytes that fit, and has room again after a removal', () => {
+  const { world, process } = fixture();
+  const { disk } = world.host('a');
+  disk.capacityBytes = 10;
+  process.disk.writeFileSync(PATH, Buffer.from('123456'));
+  expect(disk.availableBytes).toBe(4);
+  expect(() => process.disk.writeFileSync('/a/other', Buffer.from('abcdef'))).toThrow(/ENOSPC/);
+  expect(disk.text('/a/other')).toBe('abcd');
+  process.disk.unlinkSync(PATH);
+  expect(disk.availableBytes).toBe(6);
+});

@@ -54,8 +54,10 @@ export class FileSystem {
   /** The duration of an fsync, and of other operations. May be changed at any time. */
   syncLatency: Duration;
   latency: Duration;
-  /** The free space that the disk reports. Only {@link faults} make it full. */
+  /** The free space that a disk without a size reports. Only {@link faults} make that disk full. */
   freeBytes: number | null = null;
+  /** The size of the disk. Only files with a name take space. */
+  capacityBytes = Infinity;
   private readonly directories = new Map<string, Directory>();
   private lastId = 0;
   private boots = 0;
@@ -70,6 +72,11 @@ export class FileSystem {
     this.syncLatency = options.syncLatency ?? 0;
     this.latency = options.diskLatency ?? 0;
     this.directories.set('/', this.newDirectory());
+  }
+
+  /** The free space that the disk reports; null if it reports none. */
+  get availableBytes(): number | null {
+    return this.capacityBytes === Infinity ? this.freeBytes : this.unusedBytes();
   }
 
   /** Records a reboot of the machine, which starts with a new page cache. */
@@ -162,7 +169,7 @@ export class FileSystem {
 
   /**
    * Writes at a position, or at the end.
-   * @throws the error of a fault, after a random part of the bytes was written
+   * @throws the error of a fault, after a random part of the bytes was written; ENOSPC, after the part that fits
    */
   write(path: string, file: VirtualFile, position: number | 'end', bytes: Buffer): void {
     const start = position === 'end' ? file.content.sizeBytes : position;
@@ -172,7 +179,10 @@ export class FileSystem {
       file.content.writeAt(start, bytes.subarray(0, this.random.integer(bytes.length)));
       throw error;
     }
-    file.content.writeAt(start, bytes);
+    const fittingBytes = file.content.sizeBytes + this.unusedBytes() - start;
+    if (bytes.length <= fittingBytes) return file.content.writeAt(start, bytes);
+    if (fittingBytes > 0) file.content.writeAt(start, bytes.subarray(0, fittingBytes));
+    throw systemError('ENOSPC', 'write', path);
   }
 
   read(path: string, file: VirtualFile, position: number, maxBytes: number): Buffer {
@@ -281,6 +291,14 @@ export class FileSystem {
 
   drawLatencyMs(operation: DiskOperation): number {
     return drawMs(operation === 'sync' ? this.syncLatency : this.latency, this.random);
+  }
+
+  private unusedBytes(): number {
+    if (this.capacityBytes === Infinity) return Infinity;
+    let usedBytes = 0;
+    for (const { files } of this.directories.values())
+      for (const { content } of files.values()) usedBytes += content.sizeBytes;
+    return Math.max(0, this.capacityBytes - usedBytes);
   }
 
   private newDirectory(): Directory {

@@ -197,7 +197,7 @@ export class ProcessDisk implements Disk {
   }
 
   freeBytes(_path: string, callback: (bytes: number | null) => void): void {
-    callback(this.system.freeBytes);
+    callback(this.system.availableBytes);
   }
 
   identitySync(path: string): FileIdentity | null {
