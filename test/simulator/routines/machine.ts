@@ -1,4 +1,5 @@
 /** The machine of one server or voter, with what the operator knows about its past. */
+import { dirname } from 'node:path/posix';
 import type { Keyspace } from '../../../src/data/keyspace/keyspace.js';
 import type { FileSystem } from '../../../src/base/platform/virtual/index.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -7,6 +8,8 @@ import { STRANGER } from './outcome.js';
 
 /** No key or value of a plan has a line that begins with `#`. A power failure may have cut the last annotation. */
 const ANNOTATIONS = /^#[^\r\n]*\r?\n?/gm;
+
+const AOF_DIRECTORY = `${DATA_DIRECTORY}/appendonlydir/`;
 
 export class Machine {
   /** Whether the operator has started the process, and has not stopped it since. */
@@ -83,9 +86,15 @@ export class Machine {
     if (identity !== null) this.disk.put(NODES_FILE, identity);
   }
 
-  /** Leaves the AOF as Redis writes it: without a replication id or an offset. */
+  /** Leaves the AOF as Redis writes it: without a replication id, an offset, or the files that record its size. */
   removeAofAnnotations(): void {
-    for (const [path, text] of this.readVolume())
-      if (/\.(base|incr)\.aof$/.test(path)) this.disk.put(path, text.replace(ANNOTATIONS, ''));
+    for (const [path, text] of this.readVolume()) {
+      if (!path.startsWith(AOF_DIRECTORY) || path.endsWith('.manifest')) continue;
+      if (path.endsWith('.aof')) this.disk.put(path, text.replace(ANNOTATIONS, ''));
+      else {
+        this.disk.unlink(path);
+        this.disk.syncDirectory(dirname(path));
+      }
+    }
   }
 }

@@ -5,7 +5,7 @@ import { readGroupState } from './group-state.js';
 import { Ledger } from './ledger.js';
 import { Operator } from './operator.js';
 import { isHealthy, type GroupState, type RoutineOutcome } from './outcome.js';
-import { describeStep, writesNoFiles, type Routine, type RoutinePlan } from './plan.js';
+import { describePlan, describeStep, writesNoFiles, type Routine, type RoutinePlan } from './plan.js';
 import { Site } from './site.js';
 
 export type LogListener = (atMs: number, member: string, line: string) => void;
@@ -19,6 +19,8 @@ export interface PlanRun {
 const WRITE_INTERVAL_MS = 500;
 /** Steps happen at multiples of 100 ms. Writes lie between them, so that no crash races with a reply. */
 const WRITE_OFFSET_MS = 50;
+/** Busy clients reach a restarted server before its replicas and sentinels do. */
+const RECONNECTIONS_MS = [15, 30, 70];
 const POLL_INTERVAL_MS = 2500;
 /** A group has settled when it has been healthy for longer than a window and a failover. */
 const STABLE_MS = WINDOW_MS + 5000;
@@ -31,7 +33,12 @@ export function runPlan(
   schedule: number,
   onLogLine?: LogListener,
 ): PlanRun {
-  return new Run(plan, hasGuards, schedule, onLogLine).perform();
+  try {
+    return new Run(plan, hasGuards, schedule, onLogLine).perform();
+  } catch (cause) {
+    const title = `routines seed ${plan.seed}: the run ${hasGuards ? 'with' : 'without'} guards has thrown an error`;
+    throw new Error([title, ...describePlan(plan)].join('\n'), { cause });
+  }
 }
 
 class Run {
@@ -96,7 +103,10 @@ class Run {
     for (const [index, step] of steps.entries()) {
       site.world.advance(beganMs + step.atMs - site.nowMs);
       this.log('operator', describeStep(step));
-      this.operator.perform(step, `${number}.s${index}`);
+      const name = `${number}.s${index}`;
+      this.operator.perform(step, name);
+      if (step.kind === 'start')
+        for (const ms of RECONNECTIONS_MS) site.after(ms, () => application.tick(`${name}.${ms}`));
     }
     this.settle();
     isOver = true;
