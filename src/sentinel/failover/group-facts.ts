@@ -129,7 +129,7 @@ export function leadershipFacts(
       followsPromoted: promoted !== null && replica.follows(promoted.address),
       masterLinkUp: replica.masterLinkUp,
       isProtected:
-        replica.isOutsider || (replica.verdict.kind === 'ahead' && !master.history.holders.has(replica)),
+        replica.isOutsider || (replica.verdict.kind === 'ahead' && !master.dataLoss.holders.has(replica)),
     })),
     limits: master.eligibilityLimits(nowMs),
     failoverTimeoutMs,
@@ -137,6 +137,7 @@ export function leadershipFacts(
     isMasterLost: master.isDurable && master.agreement.holds,
     isMasterClosed:
       master.isDurable && !link.isUp && nowMs - (link.pingPendingSinceMs ?? nowMs) >= RECONNECTION_MS,
+    isMasterDown: master.suspected || link.refusals.hasBegun,
     masterSilentMs: nowMs - (link.pingPendingSinceMs ?? nowMs),
     downAfterMs: master.downAfterMs,
     successor: master.successor?.name ?? null,
