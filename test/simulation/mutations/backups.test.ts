@@ -4,7 +4,7 @@ import { ManagedDatasetIdentity } from '../../../src/instance/administration/man
 import { ServerRestore } from '../../../src/operations/backup/restoring/server-restore.js';
 import type * as Comparison from '../../../src/replication/dataset/dataset-comparison.js';
 import { CarelessBackups } from '../backups/careless-backups.js';
-import { patch, type Patch } from './patch.js';
+import { overwrite, patch, type Patch } from './patch.js';
 
 const MAX_SEEDS = 12;
 
@@ -53,7 +53,7 @@ const MUTATIONS: Record<string, [rule: string, apply: () => Patch[]]> = {
         'run',
         (original) =>
           function (this: ServerRestore) {
-            Object.assign(this['request'], { replaces: true });
+            overwrite(this['request'], ({ replaces }) => replaces, true);
             return original.call(this);
           },
       ),

@@ -10,8 +10,6 @@ import {
 } from '../../../src/engine/persistence/temporary-files.js';
 import type { Disk } from '../../../src/base/platform/platform.js';
 import { encodeCommands } from '../../../src/base/resp/command-writer.js';
-import type { Server } from '../../../src/engine/server/server.js';
-import type { ShutdownOptions } from '../../../src/engine/server/shutdown.js';
 import { SNAPSHOTTING } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import {
@@ -21,7 +19,7 @@ import {
   sentinelScenario,
 } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
-import { patch, type Patch } from './patch.js';
+import { patch, patchPrivate, type Patch } from './patch.js';
 
 /** All attempts use one name for each kind of file, and an aborted attempt removes its file in the background. */
 function shareTemporaryNames(): Patch[] {
@@ -30,11 +28,10 @@ function shareTemporaryNames(): Patch[] {
     'create',
     () =>
       function (this: TemporaryFiles, kind: TemporaryKind) {
-        const { disk } = (this as unknown as { server: Server }).server.platform;
-        const careless: Disk = Object.assign(Object.create(disk) as Disk, {
-          openSync: (path: string) => disk.openSync(path, 'write'),
-          unlinkSync: (path: string) => disk.unlink(path, () => undefined),
-        });
+        const { disk } = this['server'].platform;
+        const careless = Object.create(disk) as Disk;
+        careless.openSync = (path) => disk.openSync(path, 'write');
+        careless.unlinkSync = (path) => disk.unlink(path, () => undefined);
         return new TemporaryFile(careless, disk.absolutePath(`temp-${kind}`), 0o600, () => undefined);
       },
   );
@@ -120,13 +117,13 @@ testMutations([
   {
     name: 'a shutdown takes the save that it aborts for the final one',
     apply: () =>
-      patch(
+      patchPrivate(
         Saving,
-        'finish' as never,
-        (finish: (options: ShutdownOptions) => boolean) =>
-          function (this: Saving, options: ShutdownOptions) {
+        (self) => self['finish'],
+        (finish) =>
+          function (this: Saving, options) {
             return finish.call(this, this.isRunning ? { ...options, save: 'nosave' } : options);
-          } as never,
+          },
       ),
     plan: stoppedDuringSave,
     rules: ['clean-shutdown'],

@@ -6,7 +6,7 @@ import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
 import { StaleInstanceReaper } from '../../../src/sentinel/stale-instance-reaper.js';
 import { clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
-import { patch, patchGetter } from './patch.js';
+import { patch, patchGetter, patchPrivate } from './patch.js';
 
 /** The replica in the preferred zone is cut off from the master a second before that dies. */
 function preferredIsBehind(seed: string): Plan {
@@ -48,7 +48,12 @@ function minorityWithServers(seed: string): Plan {
 testMutations([
   {
     name: 'sentinels forget all others that they do not reach',
-    apply: () => patch(StaleInstanceReaper, 'isStale' as never, () => (() => true) as never),
+    apply: () =>
+      patchPrivate(
+        StaleInstanceReaper,
+        (self) => self['isStale'],
+        () => () => true,
+      ),
     plan: minorityWithServers,
     timings: 2,
     rules: ['election-majority'],
