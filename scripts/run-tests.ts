@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { Argument, program } from 'commander';
 import { runSteps, type Step } from '../test/runner/steps.ts';
-import { ADVISORY, GATE, GATE_ORACLE, PARTS } from '../test/runner/suites.ts';
+import { ADVISORY, GATE, NARROWED_PARTS, PARTS } from '../test/runner/suites.ts';
 import { root } from './build/dist.ts';
 
 const VITEST = join(root, 'node_modules', 'vitest', 'vitest.mjs');
@@ -17,9 +17,14 @@ const NO_SKIPS = { VEDETTE_REQUIRE_PROGRAMS: '1', VEDETTE_REQUIRE_ALL_TESTS: '1'
 program
   .command('change')
   .description(
-    'Runs the gate: types, lint, format, `npm test`, the suite `change`, and `oracles` with one oracle.',
+    'Runs the gate: types, lint, format, `npm test`, the suite `change`, and a sample of `oracles` and `records`.',
   )
-  .action(() => run(['check', ...GATE, 'oracles'], { VEDETTE_ORACLE: GATE_ORACLE }));
+  .action(() =>
+    run(['check', ...GATE, ...Object.keys(NARROWED_PARTS)], {
+      ...NARROWED_PARTS.oracles,
+      ...NARROWED_PARTS.records,
+    }),
+  );
 program
   .command('release')
   .description('Runs the gate and all parts once, or the named ones. A skipped test counts as a failure.')

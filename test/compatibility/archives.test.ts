@@ -1,5 +1,5 @@
 /** The archives of backups that released versions wrote are read, continued and pruned. */
-import { existsSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -17,76 +17,73 @@ import { digest, RealServers } from '../support/real-servers.js';
 import { nameOf, vedette } from '../support/restores.js';
 import { SentinelWorld, SERVER_PORT } from '../support/sentinel-world.js';
 import { SimulatedBackups } from '../support/simulated-backups.js';
-import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
+import { contentsOf, filesOf, releasesWith } from './release-archives.ts';
 
 interface RecordedArchive {
   readonly moments: readonly { readonly name: string; readonly untilMs: number; readonly digest: string }[];
   readonly listing: { readonly windows: readonly Window[]; readonly marks: readonly unknown[] };
 }
 
-describe.each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'archive'))))(
-  'the archive of %s',
-  (release) => {
-    const folder = join(filesOf(release), 'archive');
-    const { moments, listing } = contentsOf<{ archive: RecordedArchive }>(release).archive;
+describe.each(releasesWith('archive'))('the archive of %s', (release) => {
+  const folder = join(filesOf(release), 'archive');
+  const { moments, listing } = contentsOf<{ archive: RecordedArchive }>(release).archive;
 
-    test('has the same moments, with the same data', async () => {
-      const { windows, marks } = listing;
-      const listed = JSON.parse((await vedette(['backups', folder, '--verify', '--json'])).output) as unknown;
-      expect(listed).toMatchObject({ verified: true, windows, marks, snapshots: [{ keys: 4 }, { keys: 8 }] });
-      const servers = new RealServers();
-      onTestFinished(() => servers.close());
-      const target = await servers.start('vedette');
-      for (const { name, untilMs, digest: recorded } of moments) {
-        const words = ['--from', folder, '--until', String(untilMs), '--server', nameOf(target), '--replace'];
-        expect([(await vedette(['restore', ...words])).status, await digest(target)], name).toEqual([
-          0,
-          recorded,
-        ]);
-      }
-    });
-
-    // The recorded addresses may be those of other programs by now, so this network is a virtual one.
-    test('is continued by a server that has restarted empty, and is pruned when the operator deletes it', async () => {
-      const [stored, place] = [
-        await openLocation(withStorage(createNodePlatform()), folder),
-        new MemoryBackupLocation(),
-      ];
-      for (const name of await stored.list('')) place.objects.set(name, readFileSync(join(folder, name)));
-      const recorded = [...place.objects.keys()];
-      const world = new SentinelWorld({ seed: 1, startMs: moments.at(-1)!.untilMs + 60_000 });
-      const backups = new SimulatedBackups(world.virtualWorld, place);
-      // The same address does not make it the same dataset.
-      const origin = (await readCatalog(place)).manifests.at(-1)!.origin;
-      const [address, machineName] = (origin?.addresses[0] ?? `127.0.0.1:${SERVER_PORT}@one`).split('@');
-      const seed = parseAddress(address)!;
-      const lines = [`port ${seed.port}`, 'protected-mode no', 'repl-diskless-sync-delay 0'];
-      world.add({ name: 'server', host: backups.machine.host.name, kind: 'server', port: seed.port, lines });
-      await backups.pass(100);
-      const source = { mode: 'server', seeds: [seed] } as const;
-      const before = await backups.stringsAt(moments[2].untilMs);
-      world.call('server', 'SET', 'first', 'write');
-      const follower = backups.follow(source, {}, machineName);
-      await follower.untilCurrent();
-      world.call('server', 'SET', 'second', 'write');
-      await follower.untilCurrent();
-      await follower.stop();
-      const { windows } = timelineOf(await readCatalog(place));
-      expect(listing.windows).toMatchObject(windows.slice(0, listing.windows.length));
-      expect(await backups.stringsAt(moments[2].untilMs)).toEqual(before);
-
-      await backups.backUp(source, 0, machineName);
-      const lastMs = listing.windows.at(-1)!.toMs;
-      expect(sparedLosses(await readCatalog(place))).toMatchObject([{ lastMs }]);
-      await deleteLost(place, lastMs, backups.machine.clock.nowMs());
-      expect(recorded.filter((name) => place.objects.has(name))).toEqual(['archive.json']);
-      expect([await backups.stringsAt(null), backups.warnings]).toEqual([
-        { first: 'write', second: 'write' },
-        [expect.stringContaining('does not continue')],
+  test('has the same moments, with the same data', async () => {
+    const { windows, marks } = listing;
+    const listed = JSON.parse((await vedette(['backups', folder, '--verify', '--json'])).output) as unknown;
+    expect(listed).toMatchObject({ verified: true, windows, marks, snapshots: [{ keys: 4 }, { keys: 8 }] });
+    const servers = new RealServers();
+    onTestFinished(() => servers.close());
+    const target = await servers.start('vedette');
+    for (const { name, untilMs, digest: recorded } of moments) {
+      const words = ['--from', folder, '--until', String(untilMs), '--server', nameOf(target), '--replace'];
+      expect([(await vedette(['restore', ...words])).status, await digest(target)], name).toEqual([
+        0,
+        recorded,
       ]);
-    });
-  },
-);
+    }
+  });
+
+  // The recorded addresses may be those of other programs by now, so this network is a virtual one.
+  test('is continued by a server that has restarted empty, and is pruned when the operator deletes it', async () => {
+    const [stored, place] = [
+      await openLocation(withStorage(createNodePlatform()), folder),
+      new MemoryBackupLocation(),
+    ];
+    for (const name of await stored.list('')) place.objects.set(name, readFileSync(join(folder, name)));
+    const recorded = [...place.objects.keys()];
+    const world = new SentinelWorld({ seed: 1, startMs: moments.at(-1)!.untilMs + 60_000 });
+    const backups = new SimulatedBackups(world.virtualWorld, place);
+    // The same address does not make it the same dataset.
+    const origin = (await readCatalog(place)).manifests.at(-1)!.origin;
+    const [address, machineName] = (origin?.addresses[0] ?? `127.0.0.1:${SERVER_PORT}@one`).split('@');
+    const seed = parseAddress(address)!;
+    const lines = [`port ${seed.port}`, 'protected-mode no', 'repl-diskless-sync-delay 0'];
+    world.add({ name: 'server', host: backups.machine.host.name, kind: 'server', port: seed.port, lines });
+    await backups.pass(100);
+    const source = { mode: 'server', seeds: [seed] } as const;
+    const before = await backups.stringsAt(moments[2].untilMs);
+    world.call('server', 'SET', 'first', 'write');
+    const follower = backups.follow(source, {}, machineName);
+    await follower.untilCurrent();
+    world.call('server', 'SET', 'second', 'write');
+    await follower.untilCurrent();
+    await follower.stop();
+    const { windows } = timelineOf(await readCatalog(place));
+    expect(listing.windows).toMatchObject(windows.slice(0, listing.windows.length));
+    expect(await backups.stringsAt(moments[2].untilMs)).toEqual(before);
+
+    await backups.backUp(source, 0, machineName);
+    const lastMs = listing.windows.at(-1)!.toMs;
+    expect(sparedLosses(await readCatalog(place))).toMatchObject([{ lastMs }]);
+    await deleteLost(place, lastMs, backups.machine.clock.nowMs());
+    expect(recorded.filter((name) => place.objects.has(name))).toEqual(['archive.json']);
+    expect([await backups.stringsAt(null), backups.warnings]).toEqual([
+      { first: 'write', second: 'write' },
+      [expect.stringContaining('does not continue')],
+    ]);
+  });
+});
 
 interface EncryptedArchive {
   readonly identity: string;
@@ -96,9 +93,7 @@ interface EncryptedArchive {
 }
 
 // Other systems have only one loopback address.
-test
-  .skipIf(process.platform !== 'linux')
-  .each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'encrypted-archive'))))(
+test.skipIf(process.platform !== 'linux').each(releasesWith('encrypted-archive'))(
   'the encrypted archive of %s restores data, users and settings, and only with its key',
   async (release) => {
     const { identity, counters, users, settings } =

@@ -5,15 +5,13 @@ import { join } from 'node:path';
 import type { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
-import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
+import { contentsOf, filesOf, releasesWith } from './release-archives.ts';
 
 const FORMATS = { 'redis-dialect': 'REDIS0014', 'valkey-dialect': 'VALKEY080', sessions: 'REDIS001' };
 type Folder = keyof typeof FORMATS;
 type Contents = Partial<Record<Folder, readonly { command: [string, ...string[]]; reply: unknown }[]>>;
 
-const releases = RELEASES.filter((release) => contentsOf<Contents>(release).sessions !== undefined);
-
-describe.each(releases)('release %s', (release) => {
+describe.each(releasesWith('sessions'))('release %s', (release) => {
   describe.each(['dump.rdb', 'appendonlydir'])('wrote a %s that opens with', (name) => {
     async function openAndCompare(folder: Folder): Promise<Redis> {
       const files = join(filesOf(release), folder);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import { moveToFreePorts, nodesWithSlots } from './recorded-ports.js';
-import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
+import { contentsOf, filesOf, releasesWith } from './release-archives.ts';
 
 interface Contents {
   readonly data: {
@@ -30,9 +30,7 @@ afterEach(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-const releases = RELEASES.filter((release) => 'data' in contentsOf<object>(release));
-
-describe.each(releases)('a file of release %s', (release) => {
+describe.each(releasesWith('dump.rdb'))('a file of release %s', (release) => {
   const files = filesOf(release);
   const { data, sentinel, cluster } = contentsOf<Contents>(release);
   const copy = (name: string): void => cpSync(join(files, name), join(directory, name), { recursive: true });

@@ -2,7 +2,7 @@
  * Servers start from the directories that a released version left, and go on with what the files say about other servers:
  * the position in the replication stream, the durable group, and slots that were being imported.
  */
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -11,7 +11,7 @@ import { valueOf } from '../../src/apps/topologies/saved-configuration.js';
 import { CONFIGURATION_FILE, Member } from '../../src/apps/topologies/member.js';
 import { digest, offset, settle, syncCounts, until } from '../support/real-servers.js';
 import { moveToFreePorts, nodesWithSlots } from './recorded-ports.js';
-import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
+import { contentsOf, filesOf, releasesWith } from './release-archives.ts';
 
 interface Contents {
   readonly replication: { readonly digest: string; readonly replicationId: string; readonly offset: number };
@@ -69,9 +69,7 @@ function field(server: Member, name: string): Promise<string | undefined> {
   return server.info(name, 'replication');
 }
 
-const releases = RELEASES.filter((release) => existsSync(join(filesOf(release), 'durable')));
-
-describe.each(releases)('with the files of release %s', (release) => {
+describe.each(releasesWith('durable'))('with the files of release %s', (release) => {
   const {
     replication,
     durable,

@@ -1,5 +1,5 @@
 /** Members of `vedette serve` start from the directories that a released version left, and have their data, users and settings. */
-import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -11,7 +11,7 @@ import { connect, LIMIT_MS } from '../support/served-calls.js';
 import { ServedMembers } from '../support/served-members.ts';
 import { runVedetteIn } from '../support/virtual-commands.js';
 import { filesIn, hostOf, numbersIn, startedFrom, type RecordedMembers } from './recorded-members.js';
-import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
+import { contentsOf, filesOf, releasesWith } from './release-archives.ts';
 
 interface RecordedGroup extends RecordedMembers {
   readonly password: string;
@@ -36,14 +36,14 @@ const PREFIXES = ['after', 'before', 'without'];
 const KEYS_OF_A_PREFIX = 4;
 const [PROXY_DISTANCE, SERVER_DISTANCE, SENTINEL_DISTANCE, SHARD_DISTANCE] = [1000, 10_000, 20_000, 20];
 
-const groups = RELEASES.flatMap((release) =>
-  KINDS.map(({ kind, title }) => ({
+const groups = KINDS.flatMap(({ kind, title }) =>
+  releasesWith(kind).map((release) => ({
     release,
     kind,
     title,
     folder: join(filesOf(release), kind),
     recorded: contentsOf<Record<string, RecordedGroup>>(release)[kind],
-  })).filter(({ folder }) => existsSync(folder)),
+  })),
 );
 
 describe.each(groups)('the folders of release $release give $title', ({ folder, recorded }) => {

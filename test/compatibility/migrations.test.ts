@@ -5,7 +5,7 @@ import type { Reply } from '../../src/client/reply.js';
 import { connect } from '../support/served-calls.js';
 import { runVedetteIn } from '../support/virtual-commands.js';
 import { hostOf, installMachine, startedFrom } from './recorded-members.js';
-import { contentsOf, filesOf, RELEASES } from './release-archives.ts';
+import { contentsOf, filesOf, releasesWith } from './release-archives.ts';
 
 interface RecordedMigrations {
   readonly port: number;
@@ -37,12 +37,8 @@ const CONTINUATIONS: readonly (readonly [phase: string, steps: readonly string[]
 const KEYS_OF_A_PREFIX = 4;
 const SERVER_DISTANCE = 10_000;
 
-const releases = RELEASES.flatMap((release) => {
-  const { migrations } = contentsOf<{ migrations?: RecordedMigrations }>(release);
-  return migrations === undefined ? [] : { release, migrations };
-});
-
-describe.each(releases)('a migration of release $release', ({ release, migrations }) => {
+describe.each(releasesWith('migrations'))('a migration of release %s', (release) => {
+  const { migrations } = contentsOf<{ migrations: RecordedMigrations }>(release);
   const { port, password, source, phases } = migrations;
   const sides = [
     '--from',

@@ -49,6 +49,13 @@ export function filesOf(release: string): string {
   return join(directoryOf(release), 'files');
 }
 
+/** The releases that have recorded this path below files/. The gate takes only the newest one (test/runner/suites.ts). */
+export function releasesWith(path: string): string[] {
+  const releases = RELEASES.filter((release) => existsSync(join(filesOf(release), path)));
+  if (releases.length === 0) throw new Error(`No release has recorded ${path}`);
+  return process.env.VEDETTE_RECORDS === 'newest' ? releases.slice(-1) : releases;
+}
+
 export function contentsOf<Contents>(release: string): Contents {
   return JSON.parse(readFileSync(join(directoryOf(release), 'contents.json'), 'utf8')) as Contents;
 }

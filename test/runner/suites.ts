@@ -54,8 +54,10 @@ export const PARTS = {
   // `vedette status`.
   seeds: within('simulation', 'seeds/pairs/ verdict-seeds advice-seeds volume-seeds growth'),
   // The gate's comparisons, also with Redis 7.0 and Valkey 9.1.
-  // These are the files of `change` that repeat their tests for each oracle. The gate runs them with GATE_ORACLE alone.
+  // These are the files of `change` that repeat their tests for each oracle.
   oracles: [],
+  // The recorded files of all releases.
+  records: ['compatibility/'],
   // Members of this checkout and of the last release in one group; it builds that release from git's history.
   upgrades: ['upgrade/'],
   // Real members that are replaced, grow, shrink, fail, and have careless clients.
@@ -120,7 +122,11 @@ export const PARTS = {
 /** `npm run test:latest` installs the newest npm, pnpm, Yarn, Bun and Jest. It can fail without a change, so no release waits for it. */
 export const ADVISORY = { latest: ['integration/package-managers'] };
 
-export const GATE_ORACLE = 'redis8';
+/** The gate also runs these parts, with variables that leave one oracle, and the newest record of each kind of file. */
+export const NARROWED_PARTS = {
+  oracles: { VEDETTE_ORACLE: 'redis8' },
+  records: { VEDETTE_RECORDS: 'newest' },
+};
 
 const SUITE_BY_NAME = Object.entries({ short: SHORT, change: CHANGE, ...PARTS, ...ADVISORY })
   .flatMap(([suite, names]) => names.map((name) => ({ name, suite })))

@@ -1,6 +1,6 @@
 /** The table of the suites fits the files, and the gate leaves out only what CONTRIBUTING.md says. */
 import { expect, test } from 'vitest';
-import { GATE, PARTS, staleNames, suiteOf, TEST_FILES } from '../../runner/suites.ts';
+import { GATE, NARROWED_PARTS, PARTS, staleNames, suiteOf, TEST_FILES } from '../../runner/suites.ts';
 import { textOf } from '../../support/documentation.js';
 
 test('each name in the table fits a file', () => {
@@ -15,7 +15,9 @@ test('a new file is in the gate unless the table says otherwise', () => {
 
 test('the gate has all units, models and released files', () => {
   const required = TEST_FILES.filter((path) => /^test\/(unit|compatibility|simulation\/model)\//.test(path));
-  expect(required.filter((path) => !GATE.includes(suiteOf(path)))).toEqual([]);
+  expect(
+    required.filter((path) => ![...GATE, ...Object.keys(NARROWED_PARTS)].includes(suiteOf(path))),
+  ).toEqual([]);
 });
 
 test('CONTRIBUTING.md names each part', () => {
