@@ -187,6 +187,15 @@ describe('writes that Redis keeps', () => {
     expect(rulesOf([guarded], [outcome()])).toEqual([]);
   });
 
+  it('a write that the same master has lost in a power failure of one run only may leave the group', () => {
+    const lost = withWrite({ place: 'file', removal: resync({ wasLostByMaster: true }) });
+    const steps = [{ kind: 'stop', target: 'master', how: 'power-loss', atMs: 0 }] as const;
+    const plan = { ...planWith({}), routines: [{ name: 'a power failure', steps }] };
+    expect(compare(plan, [lost], [outcome()])).toEqual([]);
+    expect(compare(plan, [lost], [outcome({ master: 'b' })])).toMatchObject([{ rule: 'kept-by-redis' }]);
+    expect(rulesOf([lost], [outcome()])).toEqual(['kept-by-redis']);
+  });
+
   it('a write of the window is protected in the next routine if it has stayed', () => {
     const early = { sinceRestartMs: 1000 };
     const [kept, lost] = [withWrite(early), withWrite({ ...early, ...filed })];

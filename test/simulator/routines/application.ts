@@ -22,9 +22,10 @@ export class Application {
     this.master = site.machine('master');
   }
 
-  /** Makes one attempt to write the key and to increment the counter. */
+  /** Lets the ledger look at the servers, and makes one attempt to write the key and to increment the counter. */
   tick(name: string): void {
     const { site, target } = this;
+    this.ledger.look();
     if (target === 'idle') return;
     if (target !== 'discovered') return this.request(target, name);
     const sentinel = site.runningSentinels.at(0);
@@ -75,7 +76,7 @@ export class Application {
   private checkValue(master: Machine, value: number): void {
     const { site } = this;
     const { sinceRestartMs } = master;
-    if (sinceRestartMs === Infinity || site.isolated !== null) return;
+    if (sinceRestartMs === Infinity || master.hasBeenReplica || site.isolated !== null) return;
     const { setup } = site;
     const hasTrace = setup.topology === 'cluster' || (isPersistent(setup) && master.hasGroupVolume);
     const hasProof = isPersistent(setup) && master.hasStoppedAsMaster;

@@ -15,7 +15,7 @@ import {
   type ServerState,
   type WriteFate,
 } from './outcome.js';
-import { writesNoFiles, type RoutinePlan, type Setup } from './plan.js';
+import { writesNoFiles, type Routine, type RoutinePlan, type Setup, type Step } from './plan.js';
 
 export const WINDOW_MS = 10_000;
 /** The window begins when the data are loaded, which is a little after the start of the process. */
@@ -48,7 +48,10 @@ export function compare(
     if (routine < comparable) {
       const earlier = [guarded, redis].flatMap((run) => (routine === 0 ? [] : [run[routine - 1]]));
       report('availability', findUnavailability(plan.setup, outcome));
-      report('kept-by-redis', findWritesKeptByRedis(plan.setup, outcome, redis[routine], earlier));
+      report(
+        'kept-by-redis',
+        findWritesKeptByRedis(plan.setup, plan.routines[routine], outcome, redis[routine], earlier),
+      );
     }
     report('destroyed-write', findDestroyedWrites(plan.setup, outcome));
     report('repeated-counter', findRepeatedValue(outcome));
@@ -105,6 +108,7 @@ function isRightlyApart(
 /** @param earlier the outcomes of the previous routine in both runs */
 function findWritesKeptByRedis(
   setup: Setup,
+  { steps }: Routine,
   guarded: RoutineOutcome,
   redis: RoutineOutcome,
   earlier: readonly RoutineOutcome[],
@@ -112,12 +116,15 @@ function findWritesKeptByRedis(
   if (isRightlyWithoutMaster(setup, guarded)) return null;
   const inRedis = byKey(redis);
   const before = earlier.map(byKey);
+  // What an unsynced file keeps depends on the time of the last fsync. With the same master in both runs, that alone has decided.
+  const dependsOnFsync = guarded.master === redis.master && steps.some(dropsUnsyncedData);
   const lost = guarded.writes.filter(({ key, acknowledgedBy, sinceRestartMs, place, removal }) => {
     const twin = inRedis.get(key);
     if (twin?.place !== 'master' || acknowledgedBy === STRANGER) return false;
     if (place === 'master' || (place === 'server' && guarded.master === null)) return false;
     if (place === 'nowhere' && removal?.cause === 'fault' && removal.unreplicatedMs <= MAX_UNREPLICATED_MS)
       return false;
+    if (dependsOnFsync && removal?.cause === 'resync' && removal.wasLostByMaster) return false;
     if (before.some((writes) => writes.has(key)))
       return before.every((writes) => writes.get(key)?.place === 'master');
     // A failover comes a little earlier in one run, so a write may reach the old master in one and the new one in the other.
@@ -127,6 +134,10 @@ function findWritesKeptByRedis(
   const [first] = lost;
   const where = first.place === 'nowhere' ? 'gone' : `only in a ${first.place}`;
   return `${lost.length} writes that Redis keeps have left the group: ${describeWrite(first)} is ${where}, as ${describeRemoval(first.removal)}`;
+}
+
+function dropsUnsyncedData(step: Step): boolean {
+  return step.kind === 'back-up' || (step.kind === 'stop' && step.how === 'power-loss');
 }
 
 function findDestroyedWrites(setup: Setup, { writes }: RoutineOutcome): string | null {

@@ -20,6 +20,8 @@ const PERSISTENCE_LINES: Readonly<Record<Persistence, readonly string[]>> = {
 export function serverLines(setup: Setup, isStock: boolean, masterHost: string | null): string[] {
   const cluster = [
     'cluster-enabled yes',
+    // The other shards only vote, and would attract a second replica.
+    'cluster-allow-replica-migration no',
     `cluster-node-timeout ${setup.downAfterMs[0]}`,
     ...(setup.prefersAvailability ? ['cluster-replica-validity-factor 0'] : []),
   ];

@@ -68,6 +68,7 @@ export class Ledger {
 
   look(): void {
     for (const machine of this.site.servers) {
+      machine.hasBeenReplica ||= machine.masterHost !== null;
       this.lookAtMemory(machine);
       this.lookAtFiles(machine, false);
     }

@@ -22,6 +22,8 @@ export class Machine {
   disturbedAtMs = 0;
   stoppedAtMs = 0;
   hasLoadedKeys = false;
+  /** Whether its latest process has been seen as a replica. If that is a master now, it was promoted. */
+  hasBeenReplica = false;
   /** Whether its volume has been that of a synchronized group. */
   hasGroupVolume = false;
   /** Whether its volume is as a master has left it in an orderly stop. */

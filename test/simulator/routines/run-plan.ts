@@ -94,7 +94,6 @@ class Run {
     let isOver = false;
     const tick = (count: number): void => {
       if (isOver) return;
-      ledger.look();
       application.tick(`${number}.${count}`);
       site.after(WRITE_INTERVAL_MS, () => tick(count + 1));
     };

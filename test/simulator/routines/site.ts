@@ -113,6 +113,7 @@ export class Site {
     if (machine.isStock) machine.removeAofAnnotations();
     machine.shouldRun = true;
     machine.startFailure = null;
+    machine.hasBeenReplica = false;
     machine.disturbedAtMs = this.nowMs;
     machine.startsMs.push(this.nowMs);
     machine.member.start();
