@@ -58,7 +58,7 @@ export const LINES = {
     'durable-peers': 'hosts and ports of the other servers of the group',
     'shutdown-hand-over': 'a durable master switches over before it shuts down',
     'data-loss-guards':
-      'no automatic step destroys the only copy of data; `no` turns all [guards](failover.md#guards) off, also in `sentinel.conf`',
+      'what Redis would destroy stays in the group, or in a file; `no` turns all [guards](failover.md#guards) off, also in `sentinel.conf`',
     'replica-refuse-empty-master': 'accepted without effect; `data-loss-guards` has replaced it',
     'aof-checksum':
       'each write has a [checksum](persistence.md#checksums-and-the-watermark), and a corrupt or truncated AOF is not served',
@@ -224,7 +224,7 @@ export const LINES = {
     empty_master:
       '`refused` while this replica keeps data that [its master has lost](failover.md#a-master-that-comes-back-empty), otherwise `none`',
     'resync_blocked resync_blocked_reason':
-      '`lost-history` or `cannot-save` while a guard keeps this replica from synchronizing; the reason, and the command that overrides it',
+      '`lost-history` or `cannot-save` while a guard keeps this replica from synchronizing; and the reason',
     sentinel_duplicates: 'at a sentinel: the addresses of others that use its id; absent without any',
     'master_link_problem master_link_problem_reason':
       '`snapshot-refused` or `command-failed`, and the position and error',

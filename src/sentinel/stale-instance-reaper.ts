@@ -121,6 +121,7 @@ export class StaleInstanceReaper {
     if (instance.role === 'sentinel') this.sentinel.removePeer(instance);
     else {
       master.replicas.delete(instance.name);
+      master.history.records.delete(instance.recordName);
       this.sentinel.forget(instance);
       this.sentinel.historyChecks.review(master);
     }

@@ -143,7 +143,7 @@ export class ReplicatedServer {
       this.replication.start(facts);
       isLoaded = true;
     });
-    this.owner.until(() => isLoaded);
+    this.owner.until(() => isLoaded && !this.server.pause.purposes.includes('listening for replicas'));
     return this;
   }
 

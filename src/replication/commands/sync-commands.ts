@@ -153,13 +153,13 @@ function handleOptions(replication: Replication, client: Client, request: Reques
   reply.ok();
 }
 
-/** REPLCONF DATASET runid: replies with sections of INFO, because the user of a replica needs no permission for that command. */
+/** REPLCONF DATASET runid: replies as INFO does, because the user of a replica needs no permission for that command. */
 function describeDataset({ reply, server }: Client, options: ReplconfOptions, runId: string): void {
   if (!NODE_ID.test(runId)) return reply.error('ERR Invalid run id');
   // Before the end of the load this server does not know what it has.
   if (server.persistenceStatus.loading !== null) return reply.error(LOADING);
   options.runId = runId;
-  reply.bulk(server.info.render(['server', 'persistence', 'replication', 'keyspace']));
+  reply.bulk(server.info.render([]));
 }
 
 /** REPLCONF DATASET-VERDICT confirm|refuse: what a replica has concluded from REPLCONF DATASET. */

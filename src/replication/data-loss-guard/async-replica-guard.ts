@@ -10,8 +10,8 @@ import type { Timer } from '../../base/platform/platform.js';
 import type { SaveReason } from '../../engine/persistence/rescued-files/kinds.js';
 import { historyOf } from '../dataset/histories.js';
 import type { DatasetFacts } from '../dataset/identity.js';
-import { isReplaceable, WINDOW_MS } from '../dataset/restart-window.js';
-import { serverFactsIn, withEarlierReport, type ServerFacts } from '../dataset/server-facts.js';
+import { isReplaceable, WINDOW_MS, withEarlierReport } from '../dataset/restart-window.js';
+import { serverFactsIn, type ServerFacts } from '../dataset/server-facts.js';
 import type { MasterVerdict } from '../replica/handshake.js';
 import type { AnnouncedPosition } from '../replica/snapshot-transfer.js';
 import { FailoverRequest } from './failover-request.js';
@@ -108,6 +108,7 @@ export class AsyncReplicaGuard {
     if (this.origin === 'local' && context.history.stream.backlog !== null) this.origin = 'former-master';
     if (assignment === 'same') return;
     this.assignment = assignment;
+    this.master = null;
     if (state.kind === 'refusing')
       this.enter(assignment === 'operator' ? { kind: 'conceded', error: null } : FOLLOWING);
     else if (state.kind === 'cannot-save') this.enter({ kind: 'conceded', error: state.error });

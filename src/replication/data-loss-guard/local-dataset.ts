@@ -84,9 +84,10 @@ export class LocalDataset {
     const save = server.keyspace.loadedFields.get(BY_REPLICA_FIELD);
     const logged = last === null ? [] : historyOf(last.replid, last.offset + 1);
     history.addAncestors([...logged, ...history.forksBefore(last?.replid ?? '')]);
-    this.onReplaced();
-    if (hasAsyncGuards(server) && loadedEnding !== null) {
-      if (loadedEnding === 'unplaced' || isLoadedAhead) this.writeReplid = null;
+    const isGuarded = hasAsyncGuards(server);
+    this.onReplaced(isGuarded ? logged.at(0) : undefined);
+    if (isGuarded && loadedEnding !== null) {
+      if (loadedEnding === 'unplaced' || isLoadedAhead || last === null) this.writeReplid = null;
       else if (lastLoadedWrite !== null)
         this.setWritesEnd(lastLoadedWrite.replid, lastLoadedWrite.offset + 1);
     }
@@ -128,8 +129,11 @@ export class LocalDataset {
     };
   }
 
-  /** Takes over the fields of the snapshot that was loaded last. */
-  onReplaced(): void {
+  /**
+   * Takes over the fields of the snapshot that was loaded last.
+   * @param position that of the loaded files, if the server may not have adopted it
+   */
+  onReplaced(position?: HistoryEnd): void {
     const { server, history } = this;
     const { loadedFields, dirty } = server.keyspace;
     history.addAncestors(parseHistories(loadedFields.get(HISTORIES_FIELD) ?? ''));
@@ -138,9 +142,10 @@ export class LocalDataset {
     ).at(0);
     const { lineage, identity, unchangedPosition } = history;
     this.changeCount = dirty;
-    if (stored !== undefined && lineage.some(({ replid }) => replid === stored.replid))
-      this.setWritesEnd(stored.replid, stored.end);
-    else this.setWritesEnd(unchangedPosition?.replid ?? identity.replid, history.offset + 1);
+    const present = { replid: unchangedPosition?.replid ?? identity.replid, end: history.offset + 1 };
+    const isKnown = stored !== undefined && lineage.some(({ replid }) => replid === stored.replid);
+    const { replid, end } = isKnown ? stored : (position ?? present);
+    this.setWritesEnd(replid, end);
     for (const name of [HISTORIES_FIELD, WRITES_END_FIELD, BY_REPLICA_FIELD]) loadedFields.delete(name);
   }
 

@@ -25,7 +25,8 @@ export function lossByRestart(master: ServerFacts, copy: DatasetFacts): string |
   const isYoung = isReplaceable(master);
   if (!master.isMaster || master.isLoading || (master.isPromoted ?? (loaded.length > 0 && !isYoung)))
     return null;
-  if (copy.keyCount === 0 || copy.histories[0]?.replid === current?.replid) return null;
+  // A server that has followed this process has gone on from it, and not from its predecessor.
+  if (copy.keyCount === 0 || copy.histories.some(({ replid }) => replid === current?.replid)) return null;
   // Data from an unknown process are presumed to be older than a master that is this young.
   const { relation, reason } = compareServers(master, {
     ...copy,
@@ -35,4 +36,28 @@ export function lossByRestart(master: ServerFacts, copy: DatasetFacts): string |
   if (loaded.length === 0 || master.keyCount === 0) return reason;
   const atStart = { histories: loaded, writesEnd: loaded[0], slots: null };
   return compareServers(copy, atStart).relation === 'contains' ? reason : null;
+}
+
+/**
+ * Adds what an earlier report from the same address has shown, and a stock server's INFO no longer does.
+ * @param elapsedMs the time between the two reports
+ */
+export function withEarlierReport(
+  facts: ServerFacts,
+  earlier: ServerFacts | null,
+  elapsedMs: number,
+): ServerFacts {
+  if (earlier === null || facts.isPromoted !== null) return facts;
+  // A process that has replaced a master between two reports was started as one.
+  if (earlier.runId !== facts.runId)
+    return earlier.isMaster && facts.isMaster && facts.ageMs < WINDOW_MS
+      ? { ...facts, isPromoted: false }
+      : facts;
+  return {
+    ...facts,
+    loaded: earlier.isLoading ? facts.loaded : earlier.loaded,
+    // The uptime includes the load.
+    ageMs: Math.min(facts.ageMs, elapsedMs + (earlier.isLoading ? 0 : earlier.ageMs)),
+    isPromoted: facts.isMaster && !earlier.isMaster ? true : earlier.isPromoted,
+  };
 }

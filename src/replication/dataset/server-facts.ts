@@ -57,26 +57,6 @@ export function serverFactsIn(info: InfoFields): ServerFacts {
   };
 }
 
-/**
- * Adds what an earlier report of the same process has shown, and a stock server's INFO no longer does.
- * @param elapsedMs the time between the two reports
- */
-export function withEarlierReport(
-  facts: ServerFacts,
-  earlier: ServerFacts | null,
-  elapsedMs: number,
-): ServerFacts {
-  if (earlier?.runId !== facts.runId || facts.isPromoted !== null) return facts;
-  // The uptime includes the load.
-  if (earlier.isLoading) return { ...facts, ageMs: Math.min(facts.ageMs, elapsedMs) };
-  return {
-    ...facts,
-    loaded: earlier.loaded,
-    ageMs: Math.min(facts.ageMs, earlier.ageMs + elapsedMs),
-    isPromoted: facts.isMaster && (earlier.isPromoted === true || !earlier.isMaster) ? true : null,
-  };
-}
-
 function reportedStart(info: InfoFields): StartFacts | null {
   const fields = fieldsOfValue(info.get(START_FIELD) ?? '');
   const loaded = LOADED_KINDS.find((kind) => kind === fields.get('loaded'));
@@ -103,10 +83,14 @@ function inferredStart(info: InfoFields, keyCount: number): StartFacts {
 
 function inferLoaded(info: InfoFields, keyCount: number): StartFacts['loaded'] {
   if (info.get('aof_enabled') === '1') {
-    // The size of the base stays 0 in the process that has created the AOF.
-    const baseBytes = Number(info.get('aof_base_size'));
-    const isEmpty = keyCount === 0 && Number(info.get('aof_current_size')) <= baseBytes;
-    return baseBytes === 0 || isEmpty ? 'nothing' : 'log';
+    const [baseBytes, aofBytes, inputBytes] = [
+      'aof_base_size',
+      'aof_current_size',
+      'total_net_input_bytes',
+    ].map((name) => Number(info.get(name)));
+    // The size of the base is 0 in the process that has created the AOF. Without an RDB preamble it stays 0 after a restart.
+    const isNew = baseBytes === 0 && aofBytes <= inputBytes;
+    return isNew || (keyCount === 0 && aofBytes <= baseBytes) ? 'nothing' : 'log';
   }
   // Before Redis 7 this field is missing, and a master ignores the replication id of its snapshot.
   const loadedKeys = info.get('rdb_last_load_keys_loaded');

@@ -89,12 +89,20 @@ export class DatasetHistoryChecks {
 
   #verdictOn(instance: Server, server: ObservedServer): HistoryVerdict {
     if (!this.sentinel.hasGuards) return CURRENT;
-    const { history, dataset, isDurable, dataLoss, address, failoverInProgress } = groupOf(instance);
+    const { history, dataset, isDurable, dataLoss, address, failoverInProgress, suspected } =
+      groupOf(instance);
     const verdict = verdictOn(server, history, isDurable);
     // A sentinel destroys no data that cannot be saved. One that follows the master is beyond its protection.
     const isProtected =
       !server.dataset.isGuarded && !instance.follows(address) && instance.role === 'replica';
-    if (!isProtected || dataset === null || isDurable || dataLoss.sinceMs !== null || failoverInProgress)
+    if (
+      !isProtected ||
+      dataset === null ||
+      isDurable ||
+      dataLoss.sinceMs !== null ||
+      failoverInProgress ||
+      suspected
+    )
       return verdict;
     const loss = mayReconfigure(verdict) ? lossOf(dataset, server, history) : null;
     return loss === null
@@ -184,7 +192,8 @@ export class DatasetHistoryChecks {
       }
     }
     if (isLinked(replica)) replica.linkedMs = link.suspicion.lastReplyMs;
-    const awayMs = master.link.suspicion.lastReplyMs - replica.linkedMs;
+    const isServing = master.reportedRole === 'master' && !master.isInDoubt;
+    const awayMs = isServing ? master.link.suspicion.lastReplyMs - replica.linkedMs : 0;
     if (record?.past === 'replica' && awayMs > MAX_LAG_FACTOR * master.downAfterMs)
       record = { ...record, past: 'away' };
     if (record !== undefined) history.records.set(recordName, record);

@@ -79,12 +79,15 @@ export function lossOf(
 
 /** Data of later masters have greater generations. 0: the data come from no master of this group. */
 export function generationOf(server: ObservedServer, history: GroupDatasetHistory): number {
-  const { dataset, link, follows } = server;
+  const { dataset, record, link, follows } = server;
   if (history.latestId === null || dataset.histories.length === 0) return 1;
   const generation = history.generationOf(dataset.histories);
   if (generation > 0 || hasNoData(server)) return generation;
-  // A replica can have an id of its master that this sentinel has not seen. A stock AOF has none.
-  return follows === 'group' && link !== 'none' ? history.generationOf(history.latest?.histories ?? []) : 1;
+  // A stock AOF has no id, and a replica can have one of its master that this sentinel has not seen.
+  if (link === 'none') return 1;
+  return follows === 'group' && record?.source !== undefined
+    ? history.generationOf(history.latest?.histories ?? [])
+    : 0;
 }
 
 export function mayPromote({ kind }: HistoryVerdict, acceptsLoss: boolean): boolean {
@@ -116,9 +119,8 @@ function stalenessOf(server: ObservedServer, history: GroupDatasetHistory): stri
   const { dataset, record, link } = server;
   if (!history.hasKeys || link === 'up') return null;
   if (record?.past === 'replaced') return 'it has not replicated since it was replaced as master';
-  const isNew = dataset.keyCount === 0 || history.generationOf(dataset.histories) === 0;
-  if (link === 'none' && isNew && hasNoData(server) && !history.isUpToDate(dataset))
-    return "it has none of the group's data";
+  const lacksAll = generationOf(server, history) === 0 || (link === 'none' && dataset.keyCount === 0);
+  if (lacksAll && !history.isUpToDate(dataset)) return "it has none of the group's data";
   if (record?.past !== 'away' || !history.lacksWrites(dataset)) return null;
   return `it lacks writes, and was away for more than ${MAX_LAG_FACTOR} times down-after-milliseconds`;
 }

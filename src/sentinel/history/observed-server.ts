@@ -13,7 +13,8 @@ type Server = MonitoredMaster | Replica;
 export function observe(server: Server, dataset: ServerFacts, sampler: KeySampler): ObservedServer {
   const master = groupOf(server);
   const { durable, reportedRole, masterLinkUp } = server;
-  const hadLink = server.role === 'replica' && server.masterLinkDownMs >= 0;
+  // The monitored master has a link as soon as it names a master, because the group's replicas would copy that server's data.
+  const hadLink = server.role === 'master' || server.masterLinkDownMs >= 0;
   return {
     dataset,
     record: master.history.records.get(server.recordName),

@@ -1,5 +1,6 @@
 /** A master or a replica: an instance with INFO. */
-import { withEarlierReport, type ServerFacts } from '../../replication/dataset/server-facts.js';
+import { withEarlierReport } from '../../replication/dataset/restart-window.js';
+import type { ServerFacts } from '../../replication/dataset/server-facts.js';
 import { joinHostPort } from './address.js';
 import { Instance, type InstanceWatcher } from './instance.js';
 import type { DurableReport } from './durable-mode-info.js';

@@ -107,14 +107,10 @@ describe('a replica that moved to another shard and has not synchronised', () =>
     expect(cluster.cluster('r3-1').actions.reasonNotFailingOver).toContain('has no data of its shard');
   });
 
-  it('wins if no replica has the data, but only without the guards', () => {
-    const cluster = given(['data-loss-guards no']);
+  it('wins if no replica has the data', () => {
+    const cluster = given();
     cluster.kill('r1-1');
     cluster.kill('m1');
-    cluster.call('r3-1', 'CONFIG', 'SET', 'data-loss-guards', 'yes');
-    cluster.advance(20_000);
-    expect(cluster.claimants(0)).toEqual([]);
-    cluster.call('r3-1', 'CONFIG', 'SET', 'data-loss-guards', 'no');
     cluster.until(() => cluster.claimants(0).length > 0, 20_000);
     expect(cluster.claimants(0)).toEqual(['r3-1']);
   });

@@ -73,18 +73,17 @@ describe('a master of a cluster that comes back empty', () => {
   });
 });
 
-it('a replica that has never synchronised does not take over, even if data of any age are valid', () => {
-  const lines = ['cluster-replica-validity-factor 0'];
-  const cluster = ClusterWorld.of(3, 1, [...DIRECTIVES, ...lines]);
+it.each([
+  ['10', false],
+  ['0', true],
+])('with the validity factor %s a replica that has restarted empty takes over: %s', (factor, takesOver) => {
+  const cluster = ClusterWorld.of(3, 1, [...DIRECTIVES, `cluster-replica-validity-factor ${factor}`]);
   cluster.call('m1', 'SET', KEY, 'value');
-  cluster.call('m1', 'SAVE');
+  cluster.advance(1000);
   for (const name of ['r1-1', 'm1']) cluster.kill(name);
   cluster.restart('r1-1');
   cluster.advance(20_000);
-  expect(cluster.cluster('r1-1').view.myself.isMaster).toBe(false);
-  cluster.restart('m1');
-  cluster.untilReady();
-  expect(cluster.call('m1', 'GET', KEY)).toBe('value');
+  expect(cluster.cluster('r1-1').view.myself.isMaster).toBe(takesOver);
 });
 
 describe('a master of a cluster that restarts from an old snapshot', () => {
@@ -102,7 +101,7 @@ describe('a master of a cluster that restarts from an old snapshot', () => {
     cluster.virtualWorld
       .host('r1-1')
       .disk.list('/r1-1')
-      .filter((name) => name.startsWith('lost-data-'));
+      .filter((name) => name.startsWith('lost-'));
 
   it('is replaced by its replica', () => {
     const cluster = rolledBack();
@@ -118,15 +117,13 @@ describe('a master of a cluster that restarts from an old snapshot', () => {
     expect(savedFiles(cluster)).toHaveLength(1);
   });
 
-  it('is followed immediately after the command that the replica names', () => {
+  it('serves its slots only when the window has ended', () => {
     const cluster = rolledBack('cluster-replica-no-failover yes');
-    cluster.advance(2000);
-    expect(cluster.call('r1-1', 'INFO', 'replication')).toContain(
-      `send CLUSTER REPLICATE ${cluster.id('m1')}`,
-    );
+    cluster.advance(9000);
     cluster.call('r1-1', 'CLUSTER', 'REPLICATE', cluster.id('m1'));
-    cluster.until(() => cluster.service('r1-1').replication.role?.link.isUp === true, 7000);
-    expect(savedFiles(cluster)).toHaveLength(1);
+    expect(String(cluster.call('m1', 'GET', KEY))).toContain('LOADING');
+    cluster.advance(1100);
+    expect(cluster.call('m1', 'GET', KEY)).toBe('old');
   });
 });
 

@@ -116,6 +116,8 @@ test('the former master is not known twice after a failover', () => {
 
 test('a replica with a loopback address is not promoted before remote ones', () => {
   const world = started(() => ({}));
+  // In a group without keys the sentinels would soon find the replica's other address.
+  world.call('server-a', 'SET', 'key', 'value');
   const lines = [...basicServerLines('127.0.0.1'), 'port 6380', 'replica-priority 1'];
   world.add({ name: 'local', host: 'a', kind: 'server', port: 6380, lines });
   world.advance(12_000);

@@ -69,20 +69,16 @@ describe.each([
   { persistence: 'a log without its position', directives: [...LOG, 'aof-resume-replication no'] },
   { persistence: 'snapshots', directives: SNAPSHOTS },
 ])('with $persistence', ({ directives }) => {
-  it('the replica keeps its data over further starts of both, writes and time', () => {
+  it('the replica keeps its data over further starts of both', () => {
     const group = pairWith(directives);
     loseDisk(group);
     restart(group, 'server-1');
     expectRefusal(group);
     restart(group, 'server-2');
     expectRefusal(group);
-    group.call('server-1', 'MSET', 'other', 'value', 'third', 'value');
-    group.advance(70_000);
-    restart(group, 'server-1');
-    expectRefusal(group);
     group.call('sentinel-1', 'SENTINEL', 'SET', 'mymaster', 'quorum', 1);
     group.untilHolds(() => group.call('server-1', 'GET', 'key') === 'value');
-    expect(savedFiles(group, 'server-1')).toEqual([expect.stringMatching(/^rewound-data-1-/)]);
+    expect(savedFiles(group, 'server-1')).toEqual([]);
   });
 
   it('a replica that starts after the loss keeps its data, although the master has more keys', () => {
@@ -187,46 +183,53 @@ describe('a master that restarts from an old snapshot with the same keys', () =>
     expect([...savedFiles(group), ...savedFiles(group, 'server-1')]).toEqual([]);
   });
 
-  it('is followed without sentinels, when the replica has saved its data', () => {
-    const group = rolledBack([...SNAPSHOTS, 'rdbcompression no'], null);
-    untilLinked(group);
-    const [file] = savedFiles(group);
-    expect(file).toMatch(/^lost-data-1-/);
-    expect(group.virtualWorld.host('server-2').disk.durableText(`/server-2/${file}`)).toContain('value');
-    expect(group.call('server-2', 'GET', 'key')).toBe('old');
-  });
+  it.each([
+    ['snapshots', SNAPSHOTS, null],
+    ['no persistence', ['save ""'], null],
+    ['sentinels that are too few', SNAPSHOTS, 2],
+  ])(
+    'is followed after the window by a replica with %s, which saves the lost writes',
+    (_, directives, quorum) => {
+      const group = rolledBack(directives, quorum);
+      expectRefusal(group);
+      expect(group.call('server-2', 'INFO', 'replication')).toContain('resync_blocked:lost-history');
+      untilLinked(group);
+      const [file] = savedFiles(group);
+      expect(file).toMatch(/^lost-writes-1-/);
+      expect(group.virtualWorld.host('server-2').disk.durableText(`/server-2/${file}`)).toContain('value');
+      expect(group.call('server-2', 'GET', 'key')).toBe('old');
+    },
+  );
 
-  it('is followed without sentinels and without a file by a replica that keeps nothing on disk', () => {
-    const group = rolledBack(['save ""'], null);
+  it.each([
+    ['writes no data to disk', ['save ""', 'repl-diskless-load swapdb']],
+    ['may evict any key', [...SNAPSHOTS, 'maxmemory 100mb', 'maxmemory-policy allkeys-lru']],
+  ])('is followed without a file by a replica that %s', (_, directives) => {
+    const group = rolledBack(directives, null);
     untilLinked(group);
     expect(savedFiles(group)).toEqual([]);
+    expect(group.linesOf('server-2').join('')).toContain('discards its data without a file');
   });
 
-  it('is followed after five minutes without a failover only by a replica that can save its data', () => {
-    const [saving, diskless] = [SNAPSHOTS, ['save ""']].map((directives) => rolledBack(directives, 2));
-    for (const group of [saving, diskless]) group.advance(320_000);
-    expectRefusal(diskless);
-    expect(saving.call('server-2', 'GET', 'key')).toBe('old');
-    expect(savedFiles(saving)).toHaveLength(1);
+  it('gets no request for a snapshot from a replica that cannot save the lost writes', () => {
+    const group = rolledBack([...SNAPSHOTS, 'repl-diskless-load swapdb'], null);
+    const { faults } = group.virtualWorld.host('server-2').disk;
+    const repair = faults.add({ operation: 'write', code: 'ENOSPC' });
+    group.advance(60_000);
+    expect(group.call('server-2', 'GET', 'key')).toBe('value');
+    expect(group.call('server-2', 'INFO', 'replication')).toMatch(
+      /resync_blocked:cannot-save\s+resync_blocked_reason:.*No space left on device/,
+    );
+    expect(group.call('server-1', 'INFO', 'stats')).toContain('sync_full:0');
+    repair();
+    untilLinked(group);
+    expect(savedFiles(group)).toHaveLength(1);
   });
 
   it('is followed by a replica with priority 0, which no sentinel promotes', () => {
     const group = rolledBack([...SNAPSHOTS, 'replica-priority 0'], 1);
     untilLinked(group, 25_000);
     expect(savedFiles(group)).toHaveLength(1);
-  });
-
-  it("is followed after an operator's REPLICAOF, and not after a sentinel's", () => {
-    const group = rolledBack(SNAPSHOTS, 2);
-    const command = ['REPLICAOF', group.address('server-1'), '6379'];
-    expect(group.linesOf('server-2').join('')).toContain(`send ${command.join(' ')}`);
-    expect(group.call('server-2', 'INFO', 'replication')).toContain('resync_blocked:lost-history');
-    group.callInOrder('server-2', [['CLIENT', 'SETNAME', 'sentinel-0123abcd-cmd'], command]);
-    group.advance(10_000);
-    expectRefusal(group);
-    expect(group.call('server-2', ...command)).toBe('OK');
-    untilLinked(group);
-    expect(savedFiles(group)).toEqual([expect.stringMatching(/^lost-data-1-/)]);
   });
 });
 
@@ -261,17 +264,4 @@ it('the setting and the file of release 0.6.0 have no effect', () => {
   expect(group.call('server-2', 'CONFIG', 'SET', 'replica-refuse-empty-master', 'no')).toBe('OK');
   loseDisk(group);
   expectRefusal(group);
-});
-
-it('a master tells a replica of release 0.6.0 that it has come back empty', () => {
-  const group = pairWith(LOG);
-  const question = `${group.service('server-2').replication.history.identity.replid}:1:${'a'.repeat(40)}`;
-  restart(group, 'server-1');
-  expect(group.call('server-1', 'REPLCONF', 'dataset-origin', question)).toMatch(
-    /^ORIGIN \w{40} \w{40} kept$/,
-  );
-  loseDisk(group);
-  expect(group.call('server-1', 'REPLCONF', 'dataset-origin', question)).toMatch(
-    /^ORIGIN \w{40} \w{40} empty$/,
-  );
 });

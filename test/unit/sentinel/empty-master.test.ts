@@ -57,12 +57,12 @@ describe('a master that comes back empty', () => {
     expect(group.has('+empty-master')).toBe(true);
   });
 
-  it('is replaced also if the sentinels were away for much longer than a link may be down', () => {
+  it('is replaced by sentinels that return within the window', () => {
     const group = groupOf();
     const sentinels = group.sentinelNames();
     for (const name of sentinels) group.kill(name);
     restart(group, 'server-1');
-    group.advance(55_000);
+    group.advance(8000);
     for (const name of sentinels) group.restart(name);
     expect(group.call(untilReplaced(group), 'GET', 'key')).toBe('value');
   });
@@ -79,18 +79,19 @@ describe('a master that comes back empty', () => {
     const group = groupOf();
     group.virtualWorld.network.partition('server-1', 'server-2');
     group.virtualWorld.network.partition('server-1', 'server-3');
-    restart(group, 'server-1');
+    group.member('server-1').replaceMachine();
+    group.restart('server-1');
     expect(group.call('server-1', 'SET', 'other', 'value')).toBe('OK');
     group.advance(1000);
     group.virtualWorld.network.heal();
     expect(group.call(untilReplaced(group), 'GET', 'key')).toBe('value');
   });
 
-  it('is not replaced by a preferred replica that copies the empty dataset', () => {
+  it('gives no snapshot to a replica without guards', () => {
     const group = groupOf({ third: [UNGUARDED, 'replica-priority 1'] });
     restart(group, 'server-1');
-    expect(untilReplaced(group)).toBe('server-2');
-    expect(group.call('server-2', 'GET', 'key')).toBe('value');
+    expect(untilReplaced(group)).toBe('server-3');
+    expect(group.call('server-3', 'GET', 'key')).toBe('value');
   });
 
   it('is not preferred as long as it is empty, when the new master fails as well', () => {
@@ -117,30 +118,34 @@ describe('a master that comes back empty', () => {
     expect(group.call('server-2', 'GET', 'key')).toBe('value');
   });
 
-  it('does not empty its replicas while no majority of sentinels can replace it', () => {
+  it('keeps its role and its new writes if a majority of sentinels returns after the window', () => {
     const group = groupOf();
     group.kill('sentinel-2');
     group.kill('sentinel-3');
     restart(group, 'server-1');
+    group.advance(9500);
+    expect(String(group.call('server-1', 'SET', 'other', 'value'))).toContain('LOADING');
+    expect(isRefusing(group, 'server-2')).toBe(true);
+    group.advance(600);
     expect(group.call('server-1', 'SET', 'other', 'value')).toBe('OK');
-    group.advance(200_000);
-    expect(group.masterAt('sentinel-1')).toBe('server-1');
-    expect(group.service('server-2').server.keyspace.databases[0].exists('key')).toBe(true);
     group.restart('sentinel-2');
-    expect(group.call(untilReplaced(group), 'GET', 'key')).toBe('value');
+    group.advance(20_000);
+    expect(group.masterAt('sentinel-1')).toBe('server-1');
+    expect(group.call('server-2', 'MGET', 'key', 'other')).toEqual([null, 'value']);
   });
 
-  it.each([
-    ['the guards are switched off', () => ['CONFIG', 'SET', 'data-loss-guards', 'no']],
-    ['an operator repeats REPLICAOF', (host: string) => ['REPLICAOF', host, '6379']],
-  ])('is accepted by a replica when %s', (_, command) => {
+  it('is refused until the guards are switched off, also if REPLICAOF is repeated', () => {
     const group = groupOf();
     for (const name of group.sentinelNames()) group.kill(name);
     restart(group, 'server-1');
     group.until(() => isRefusing(group, 'server-2'));
-    expect(group.call('server-2', ...command(group.address('server-1')))).toBe('OK');
-    group.until(() => group.call('server-2', 'GET', 'key') === null);
-    expect(isRefusing(group, 'server-3')).toBe(true);
+    expect(group.call('server-2', 'REPLICAOF', group.address('server-1'), 6379)).toContain(
+      'Already connected',
+    );
+    group.advance(1000);
+    expect(isRefusing(group, 'server-2')).toBe(true);
+    expect(group.call('server-2', 'CONFIG', 'SET', 'data-loss-guards', 'no')).toBe('OK');
+    expect(['server-2', 'server-3'].map((name) => isRefusing(group, name))).toEqual([false, true]);
   });
 });
 
@@ -202,6 +207,7 @@ describe('a replica that has never synchronised', () => {
     group.call('server-1', 'SET', 'key', 'value');
     prepare(group);
     group.call('server-2', 'REPLICAOF', group.address('server-1'), 6379);
+    group.until(() => group.service('server-1').replication.replicas.count === 1);
     group.startSentinel('sentinel-1', { downAfterMs: 1000, quorum: 1 });
     group.advance(3000);
     group.kill('server-1');

@@ -110,6 +110,7 @@ export class LoadedPosition {
   lastWrite: StreamPosition | null = null;
   /** The last position before a `#REPL:none` mark. */
   private lastNamed: StreamPosition | null = null;
+  private hasUnmarkedCommand = false;
   private isFileChecked = false;
   private nextTerm: string | undefined = undefined;
   private readonly loadedIndex = new LoadedIndex();
@@ -144,13 +145,15 @@ export class LoadedPosition {
     this.last = position;
     this.isPresent = position !== null;
     this.isMarked ||= this.isPresent;
-    if (this.isAhead) this.lastWrite = position;
+    if (this.hasUnmarkedCommand) this.lastWrite = position;
+    this.hasUnmarkedCommand &&= position === null;
     this.isAhead &&= !this.isPresent;
     this.lastNamed = position ?? this.lastNamed;
   }
 
   /** Called when a command follows. The position after it is unknown until the next mark. */
   leave(): void {
+    this.hasUnmarkedCommand = true;
     this.isPresent = false;
   }
 

@@ -98,14 +98,12 @@ function harmOfCutOff(replica: Candidate, { limits }: Group): string | null {
 }
 
 function selfRefusal(replica: Candidate, { limits }: Group): string | null {
-  const { response, facts, info } = replica;
+  const { response, facts } = replica;
   if (response?.cluster?.myself.flags.has('nofailover')) return 'cluster-replica-no-failover is set';
   const absence = whyNodeIsAbsent(replica);
   if (absence !== null) return `it ${absence}`;
   const setting = (name: string, fallback: number): number => numberSetting(replica, name) ?? fallback;
   const factor = setting('cluster-replica-validity-factor', CLUSTER_DEFAULTS.validityFactor);
-  if (info.get('replica_dataset') === 'unsynchronised')
-    return describeRefusal({ kind: 'never-synchronised' });
   if (factor === 0 || limits.membersOnly || replica.isHolder) return null;
   if (facts.masterLinkDownMs < 0) return describeRefusal({ kind: 'never-synchronised' });
   const maxMasterLinkDownMs =

@@ -3,6 +3,7 @@ import { counted, formatBytes } from '../../../base/text/format.js';
 import { fieldsOfValue } from '../../../client/info.js';
 import { numberIn } from '../../../client/printable-text.js';
 import type { Doubt } from './election-outcome.js';
+import { serverFactsIn } from '../../../replication/dataset/server-facts.js';
 import { hasLostData } from './data-loss-guard-status.js';
 import { numberSetting, settingOf, type Group, type Server } from './topology.js';
 
@@ -58,9 +59,14 @@ export function outageOf({ master, replicas, outage }: Group): Outage | null {
   if (problem?.denial === 'protected-mode') return because('it refuses remote clients in protected mode');
   if (response === null && problem?.kind === 'unexpected') return because(`it replies "${problem.text}"`);
   if (info.get('role') === 'slave') return because('it acts as a replica', 'The named master is a replica');
-  if (info.get('loading') === '1') return because('it is loading its data', 'A master is loading its data');
   if (hasLostData({ replicas }))
     return because('it lacks data that a replica has', 'A master has lost data, and must be replaced');
+  if (serverFactsIn(info).isHeld)
+    return because(
+      'it has restarted, and waits for a replica to confirm its data',
+      'A restarted master waits for its replicas',
+    );
+  if (info.get('loading') === '1') return because('it is loading its data', 'A master is loading its data');
   if (hasFailedDisk(master)) return DISK_FAILS;
   if (demandsTooManyReplicas(master, replicas))
     return because(

@@ -68,7 +68,7 @@ const codesIn = ({ findings }: Status): string[] => findings.map(({ code }) => c
 
 describe('a master that has lost data', () => {
   test.each(['sentinel', 'cluster'] as const)(
-    'is refused, and the override accepts it (%s)',
+    'is refused, and nothing needs an override (%s)',
     async (mode) => {
       const bench = started({ mode });
       for (const name of bench.voters.slice(-2)) bench.world.kill(name);
@@ -77,12 +77,10 @@ describe('a master that has lost data', () => {
       const status = await statusOf(bench);
       const block = blockIn(status);
       expect(block).toMatchObject({ severity: 'down', members: [bench.addressOf('server-2')] });
-      expect(block.reason).toContain('it has 0 keys');
+      expect(block.reason).toContain('it is empty');
       expect(codesIn(status)).not.toContain('unreachable-address');
-      expect(follow(bench, block, 'discards')).toEqual([
-        mode === 'cluster' ? `CLUSTER REPLICATE ${bench.idOf('server-1')}` : replicaOf(bench, 'server-1'),
-      ]);
-      bench.world.advance(4000);
+      expect(follow(bench, block, 'discards')).toEqual([]);
+      bench.world.advance(10_000);
       expect(bench.call('server-2', 'DBSIZE')).toBe(0);
       expect(codesIn(await statusOf(bench))).not.toContain('blocked-by-guard');
     },
@@ -112,24 +110,35 @@ describe('a master that has lost data', () => {
     const status = await statusOf(bench);
     const block = blockIn(status);
     expect(block).toMatchObject({ severity: 'at-risk', members: [bench.addressOf('server-1')] });
-    expect(block.reason).toContain(`it has ${KEYS} keys of the group`);
+    expect(block.reason).toContain('it has data that the master has lost');
     expect(follow(bench, block, 'discards')).toEqual([replicaOf(bench, 'server-2')]);
     bench.world.advance(4000);
     expect((await statusOf(bench)).health).toBe('healthy');
   });
 });
 
-test('a replica that cannot save what it would discard names the error', async () => {
-  const bench = started({ replicas: 2 }, ['save 3600 1']);
-  const heal = bench.network.partition(['server-1'], bench.names.slice(1));
-  write(bench, 'server-1', 'unreplicated');
-  bench.world.until(() => bench.master !== 'server-1');
-  bench.hostOf('server-1').disk.faults.add({ operation: 'write', code: 'ENOSPC', path: '/server-1/' });
-  heal();
+test('a restarted master that waits for its replicas is not said to load', async () => {
+  const bench = started({});
+  bench.world.kill('server-2');
+  restartEmpty(bench, 'server-1');
+  expect((await statusOf(bench)).groups[0].verdict.outage).toContain(
+    'waits for a replica to confirm its data',
+  );
+});
+
+test('a replica that cannot save what its master has lost names the error', async () => {
+  const bench = started({}, ['replica-priority 0', 'repl-diskless-load swapdb', 'save 3600 1']);
+  bench.hostOf('server-2').disk.faults.add({ operation: 'write', code: 'ENOSPC', path: '/server-2/' });
+  restartEmpty(bench, 'server-1');
   bench.world.advance(15_000);
   const block = blockIn(await statusOf(bench));
-  expect(block.title).toContain('cannot save');
-  expect(follow(bench, block, 'discards')).toEqual([replicaOf(bench, bench.master!)]);
+  expect([block.title, block.reason]).toEqual([
+    expect.stringContaining('cannot save'),
+    expect.stringContaining('/server-2/'),
+  ]);
+  expect(follow(bench, block, 'discards')).toEqual(['CONFIG SET data-loss-guards no']);
+  bench.world.advance(1000);
+  expect(bench.call('server-2', 'DBSIZE')).toBe(0);
 });
 
 describe('a replica that lacks the data', () => {
@@ -181,6 +190,11 @@ describe("another server at a replica's address", () => {
     const { world } = bench;
     restartEmpty(bench, 'server-3', (text) => text.replace(/^replicaof .*$/m, ''));
     write(bench, 'server-3', 'theirs', 50);
+    if (!hasReplica) {
+      bench.call('server-3', 'SAVE');
+      world.kill('server-3');
+      world.restart('server-3');
+    }
     const lines = ['port 6379', 'bind *', 'save ""', replicaOf(bench, 'server-3')];
     if (hasReplica)
       world.add({ name: 'theirs', host: 'theirs', kind: 'server', port: 6379, lines, logLevel: 'nothing' });
@@ -201,7 +215,7 @@ describe("another server at a replica's address", () => {
     const bench = reused(true);
     expect(effectsIn(await statusOf(bench))).not.toContain('discards');
     const block = await blockOfStranger(bench);
-    expect(block.reason).toContain('replicas or sentinels of its own');
+    expect(block.reason).toContain('replicas of its own');
     expect(follow(bench, block, 'repairs')).toHaveLength(3);
     bench.world.advance(15_000);
     expect(codesIn(await statusOf(bench))).not.toContain('blocked-by-guard');

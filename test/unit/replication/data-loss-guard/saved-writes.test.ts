@@ -29,9 +29,9 @@ function untilLinked(group: SentinelWorld, name = 'server-1'): void {
   group.until(() => group.service(name).replication.role?.link.isUp === true, 20_000);
 }
 
-function demote(group: SentinelWorld, sender = 'sentinel-0123abcd-cmd'): void {
+function demote(group: SentinelWorld): void {
   const order = ['REPLICAOF', group.address('server-2'), '6379'];
-  expect(group.callInOrder('server-1', [['CLIENT', 'SETNAME', sender], order])).toBe('OK');
+  expect(group.callInOrder('server-1', [['CLIENT', 'SETNAME', 'sentinel-0123abcd-cmd'], order])).toBe('OK');
 }
 
 function filesAfterDemotion(group: SentinelWorld): [name: string, text: string | null][] {
@@ -84,14 +84,14 @@ test.each([
 
 test.each([
   ['a tail of messages', SNAPSHOTS, ['PUBLISH channel text']],
-  ['a server that keeps nothing on disk', ['save ""'], ['INCR a']],
+  ['a server that writes no data to disk', ['save ""', 'repl-diskless-load swapdb'], ['INCR a']],
   ['a server without the guards', [...SNAPSHOTS, 'data-loss-guards no'], ['INCR a']],
 ])('there is no file for %s', (_, directives, commands) => {
   expect(filesAfterDemotion(failedOver(directives, commands))).toEqual([]);
 });
 
 test.each([
-  ['appendonly', 'yes', 'disabled'],
+  ['appendonly', 'yes', 'swapdb'],
   ['save', '3600 1', 'swapdb'],
 ])('the tail is saved if %s becomes %s during the transfer', (directive, value, load) => {
   const group = failedOver(
@@ -115,16 +115,9 @@ test('new tails displace old ones, and no file of an incident', () => {
   expect(names).toEqual(expect.arrayContaining(['lost-data-1', 'rewound-writes-2', 'rewound-writes-11']));
 });
 
-test('a server with a full disk keeps its writes and says why, until an operator repeats REPLICAOF', () => {
+test('a server with a full disk logs that it cannot save the tail, and follows', () => {
   const group = failedOver([...SNAPSHOTS, 'repl-diskless-load swapdb'], ['INCR a']);
   group.virtualWorld.host('server-1').disk.faults.add({ operation: 'write', code: 'ENOSPC' });
-  demote(group);
-  group.advance(20_000);
-  expect(group.call('server-1', 'GET', 'a')).toBe('1');
-  expect(group.call('server-1', 'INFO', 'replication')).toMatch(
-    /resync_blocked:cannot-save\s+resync_blocked_reason:.*No space left on device.*send REPLICAOF/,
-  );
-  demote(group, 'operator');
-  untilLinked(group);
-  expect(group.call('server-1', 'GET', 'a')).toBeNull();
+  expect(filesAfterDemotion(group)).toEqual([]);
+  expect(group.linesOf('server-1').join('')).toMatch(/No space left on device.*discarded, as in Redis/);
 });

@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { infoFields } from '../../../../src/client/info.js';
-import { compareDatasets, isSameGroup } from '../../../../src/replication/dataset/dataset-comparison.js';
+import {
+  compareDatasets,
+  compareServers,
+  isSameGroup,
+} from '../../../../src/replication/dataset/dataset-comparison.js';
 import {
   foundingLabel,
   joinShards,
@@ -8,6 +12,7 @@ import {
   labelAfterRestore,
   originOf,
   separatedLabel,
+  type DatasetFacts,
   type DatasetIdentity,
   type DatasetLabel,
   type ShardPosition,
@@ -156,5 +161,24 @@ describe('the identity in INFO', () => {
 
   it('gives a follower the histories before its own', () => {
     expect(positionInStream(shard('c:400 b:300 a:200'), id('b'), 249)).toEqual(shard('b:250 a:200'));
+  });
+});
+
+describe('the comparison of two servers of durable groups', () => {
+  const term = (number: number, group = 'a'): DatasetFacts => ({
+    ...shard(`${number % 10}:100`),
+    term: `${number}.${id('1')}@${id(group)}`,
+  });
+
+  it.each([
+    ['an earlier term than an elected master', term(2), term(7), 'contains'],
+    ['a later term than the master', term(7), term(2), 'lacks-writes'],
+    ['an earlier term than a forced master', term(2), term(1_000_003), 'lacks-writes'],
+    ['a forced term of its own', term(1_000_003), term(1_000_004), 'unknown'],
+    ['the term of a forced master', { ...term(1_000_003), ...shard('e:200') }, term(1_000_003), 'contains'],
+    ['another group', term(2), term(7, 'b'), 'unrelated'],
+    ['a master without a group', term(2), shard('7:100'), 'unknown'],
+  ])('judges a dataset with %s', (_title, known, master, expected) => {
+    expect(compareServers(master, known).relation).toBe(expected);
   });
 });

@@ -170,7 +170,7 @@ describe('a replica', () => {
 
 describe('a replica that has stopped', () => {
   it('asks less and less often for a snapshot that the master does not complete', () => {
-    const fixture = new Fixture(['NOPE'], { save: '' });
+    const fixture = new Fixture(['NOPE'], { save: '', 'repl-diskless-load': 'swapdb' });
     fixture.hasSnapshots = false;
     fixture.replica.call('REPLICAOF', fixture.master.host, PORT);
     fixture.world.advance(20_000);

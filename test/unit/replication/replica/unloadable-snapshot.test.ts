@@ -49,7 +49,7 @@ class Fixture {
       disk.status(path)?.isDirectory === true
         ? disk.list(path).flatMap((name) => below(`${path}/${name}`))
         : [path];
-    const paths = below('/replica').filter((path) => !path.includes('/replaced-data-'));
+    const paths = below('/replica').filter((path) => !/\/replaced-data-|\.replicated$/.test(path));
     return Object.fromEntries(paths.map((path) => [path, disk.text(path)]));
   }
 

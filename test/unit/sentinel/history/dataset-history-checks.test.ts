@@ -199,7 +199,9 @@ describe('a master that restarts before its timeout', () => {
       // A full resynchronization leaves a snapshot with the keys at the replica.
       group.call('server-1', 'DEBUG', 'CHANGE-REPL-ID');
       group.call('server-1', 'CLIENT', 'KILL', 'TYPE', 'replica');
-      group.advance(90_000);
+      group.advance(20_000);
+      write(group, 'server-1', 'later');
+      group.advance(70_000);
       expect(group.processOf('server-2').disk.statusSync('dump.rdb')?.sizeBytes).toBeGreaterThan(KEYS);
       const names = ['server-1', 'server-2', ...group.sentinelNames()];
       for (const name of names) group.kill(name);
@@ -333,20 +335,57 @@ describe('a former master', () => {
 });
 
 describe('the last replica', () => {
-  it.each([
-    ['empty', () => undefined],
-    ['from an old snapshot', (group: SentinelWorld) => group.call('server-2', 'SAVE')],
-  ])('is not promoted after a restart %s', (_, prepare) => {
-    const group = startGroup(2, {}, ['rdb-del-sync-files yes']);
-    write(group, 'server-1', 'old', 10);
-    prepare(group);
-    write(group, 'server-1', 'new');
-    group.advance(11_000);
+  /** The replica stops with a snapshot of the first keys, and returns after the master's death. */
+  function returnAfter(awayMs: number, meanwhile: (group: SentinelWorld) => void, keys = 10): SentinelWorld {
+    const group = startGroup(2);
+    if (keys > 0) write(group, 'server-1', 'old', keys);
+    group.advance(2000);
+    group.call('server-2', 'SAVE');
+    group.kill('server-2');
+    group.advance(100);
+    meanwhile(group);
+    group.advance(awayMs);
     group.kill('server-1');
-    restart(group, 'server-2');
+    group.restart('server-2');
     group.advance(30_000);
+    return group;
+  }
+  const loseDisk = (group: SentinelWorld): void => {
+    group.member('server-2').replaceMachine();
+    group.member('server-2').appendConfiguration([`replicaof ${group.address('server-1')} ${SERVER_PORT}`]);
+  };
+  const overwrite = (group: SentinelWorld): void => {
+    for (let i = 0; i < 3; i++) {
+      group.call('server-1', 'INCR', 'old:0');
+      group.advance(10_000);
+    }
+  };
+
+  it.each([
+    ['has lost its data', 0, loseDisk],
+    [
+      'lacks new keys, and was away for long',
+      20_000,
+      (group: SentinelWorld) => write(group, 'server-1', 'new'),
+    ],
+    ['lacks new values, and was away for long', 0, overwrite],
+  ])('is not promoted if it %s', (_, awayMs, meanwhile) => {
+    const group = returnAfter(awayMs, meanwhile);
     expect(group.masterAt('sentinel-1')).toBe('server-1');
     expect(entryOf(group, 'server-2')).toMatchObject({ history: 'stale' });
+  });
+
+  it.each([
+    ['lacks only heartbeats', 60_000, () => undefined, 10],
+    [
+      'was away for no longer than Redis allows',
+      3000,
+      (group: SentinelWorld) => write(group, 'server-1', 'new'),
+      10,
+    ],
+    ['is empty in a group without keys', 60_000, loseDisk, 0],
+  ])('is promoted if it %s', (_, awayMs, meanwhile, keys) => {
+    expect(returnAfter(awayMs, meanwhile, keys).masterAt('sentinel-1')).toBe('server-2');
   });
 
   it('is promoted after a cold start without the master', () => {
@@ -368,6 +407,11 @@ describe('a server of another group at a reused address', () => {
     reuseAddress(group, 'server-2');
     group.advance(100);
     write(group, 'server-2', 'theirs', 50);
+    if (!hasReplica) {
+      // Only keys that it has loaded tell it from a replica that has restarted without its role.
+      group.call('server-2', 'SAVE');
+      restart(group, 'server-2');
+    }
     if (hasReplica) group.startServer('their-replica', 'server-2', STOCK);
     group.advance(60_000);
     return group;
@@ -403,24 +447,41 @@ describe('a server of another group at a reused address', () => {
     expect(group.maps('sentinel-1', 'SENTINELS', MASTER_NAME)).toHaveLength(2);
   });
 
-  it("does not bring its replicas into the group while it has the master's address and nothing can replace it", () => {
+  it('is demoted if it has started empty, although a client has written to it', () => {
     const group = startGroup(2);
     write(group, 'server-1', 'ours');
-    group.kill('server-2');
-    group.advance(3000);
+    reuseAddress(group, 'server-2');
+    write(group, 'server-2', 'stray', 1);
+    group.advance(30_000);
+    expect([group.role('server-2'), group.call('server-2', 'DBSIZE')]).toEqual(['slave', KEYS]);
+  });
+
+  it('is demoted as in Redis if the sentinels may not sample its keys', () => {
+    const group = reuse(false);
+    group.call('server-2', 'ACL', 'SETUSER', 'default', '-scan');
+    group.call('server-2', 'CONFIG', 'REWRITE');
+    restart(group, 'server-2');
+    group.advance(30_000);
+    expect(group.role('server-2')).toBe('slave');
+  });
+
+  it("is replaced, and keeps its replicas, if it has the master's address", () => {
+    const group = startGroup(2, SLOW);
+    write(group, 'server-1', 'ours');
     const address = group.address('server-1');
+    group.virtualWorld.network.partition(['server-2'], ['their-master']);
+    const heal = group.virtualWorld.network.partition(group.sentinelNames());
     group.losePower('server-1');
     group.virtualWorld.changeAddress('server-1');
     group.virtualWorld.host('their-master').switchOff();
     group.virtualWorld.changeAddress('their-master', address);
-    const heal = group.virtualWorld.network.partition(group.sentinelNames());
     group.startServer('their-master', null, STOCK);
     group.startServer('their-replica', 'their-master', STOCK);
     group.advance(1000);
     write(group, 'their-master', 'theirs', 50);
     heal();
     group.advance(30_000);
-    expect(group.has('+reboot')).toBe(true);
+    expect([group.masterAt('sentinel-1'), group.role('their-master')]).toEqual(['server-2', 'master']);
     expect(entryOf(group, 'their-replica')).toBeUndefined();
   });
 
@@ -458,15 +519,37 @@ it('a master that has switched over unseen is not reinstated without its data', 
   expect(group.role('server-1')).toBe('slave');
 });
 
-it('a replica that has become the master of another name is left alone', () => {
-  const group = startGroup(3);
-  group.call('server-3', 'REPLICAOF', 'NO', 'ONE');
-  group.call('sentinel-2', 'SENTINEL', 'MONITOR', 'other', group.address('server-3'), SERVER_PORT, 1);
-  group.advance(60_000);
-  expect(group.role('server-3')).toBe('master');
-  expect(entryOf(group, 'server-3')).toMatchObject({
-    'history-reason': 'it belongs to the master name other',
-  });
+it('a group with two master names fails over under both', () => {
+  const group = startGroup(2);
+  write(group, 'server-1', 'key');
+  for (const name of group.sentinelNames()) {
+    group.call(name, 'SENTINEL', 'MONITOR', 'other', group.address('server-1'), SERVER_PORT, 2);
+    group.call(name, 'SENTINEL', 'SET', 'other', 'down-after-milliseconds', 6000);
+  }
+  group.advance(5000);
+  group.kill('server-1');
+  group.advance(20_000);
+  expect(group.call('sentinel-1', 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'other')).toContain(
+    group.address('server-2'),
+  );
+});
+
+it.each([
+  ['RESET', () => [['RESET', '*']]],
+  [
+    'REMOVE and MONITOR',
+    (host: string) => [
+      ['REMOVE', MASTER_NAME],
+      ['MONITOR', MASTER_NAME, host, SERVER_PORT, 2],
+    ],
+  ],
+])('the history outlasts %s', (_, commandsFor) => {
+  const group = startGroup(2);
+  const formerId = group.service('server-1').replication.history.identity.replid;
+  const master = replace(group, 'server-1');
+  for (const command of commandsFor(group.address(master))) group.call('sentinel-1', 'SENTINEL', ...command);
+  group.advance(5000);
+  expect(group.file('sentinel-1')).toMatch(new RegExp(`vedette-history .*${formerId}.*"past":"replaced"`));
 });
 
 it('a master is not told to follow itself under another address', () => {

@@ -1,6 +1,7 @@
 /** The steps that a data-loss guard blocks, each with its reason and the command that overrides the guard. Pure. */
 import { enumerated } from '../../../../base/text/format.js';
 import { listedReplicas, splitAddress } from '../../../../client/printable-text.js';
+import { WINDOW_MS } from '../../../../replication/dataset/restart-window.js';
 import type { AdviceWriter } from '../advice/advice-writer.js';
 import { advice, type Step } from '../advice/step.js';
 import { fact, isMaster } from '../facts/observed-fact.js';
@@ -19,19 +20,15 @@ import { sentinelGroups, watchersOf } from './sentinels-of-master.js';
 export const GUARD_BLOCKS: readonly Rule[] = [blockedResyncs, blockedPromotions, serversAhead, strangers];
 
 const code = 'blocked-by-guard';
+const GUARDS_OFF = ['CONFIG', 'SET', 'data-loss-guards', 'no'];
 
 function* blockedResyncs({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
-  for (const { master, replicas, verdict } of groups) {
+  for (const { master, replicas } of groups) {
     for (const replica of replicas) {
-      const { address, info, response } = replica;
+      const { address, info } = replica;
       // The rest of the server's text is about the override.
       const cause = info.get('resync_blocked_reason')?.split(/\. This (?:replica|server) keeps /)[0];
       if (cause === undefined) continue;
-      const args = response?.cluster
-        ? ['CLUSTER', 'REPLICATE', master.id]
-        : ['REPLICAOF', info.get('master_host') ?? '', info.get('master_port') ?? ''];
-      const override = (purpose: string): Step[] =>
-        adviceWriter.discard(`${purpose} The replica then loses every key that only it has:`, replica, args);
       const common = {
         code,
         members: [address],
@@ -46,7 +43,11 @@ function* blockedResyncs({ groups, adviceWriter }: AssessmentContext): Iterable<
           reason: `It keeps them and gets no new writes, and reports "${cause}".`,
           commands: [
             advice('Free space on its disk, or fix the permissions of its directory.'),
-            ...override('Otherwise let it resynchronize without saving.'),
+            ...adviceWriter.discard(
+              'Otherwise switch its guards off until it has resynchronized. The replica then loses every key that only it has:',
+              replica,
+              GUARDS_OFF,
+            ),
           ],
           explains: ofLink,
         };
@@ -57,8 +58,9 @@ function* blockedResyncs({ groups, adviceWriter }: AssessmentContext): Iterable<
           title: 'A replica refuses a master that has lost data',
           reason: `It keeps its data and waits for a failover. About ${master.address} it reports "${cause}".`,
           commands: [
-            ...(verdict.successor === null ? [] : [advice('Wait for the failover, and check again.')]),
-            ...override("If the master's data are the right ones, as after a restore, accept them."),
+            advice(
+              `Check again in ${WINDOW_MS / 1000} seconds. Without a failover the replica then saves its data in a file, and follows the master.`,
+            ),
           ],
           explains: [...ofLink, ...effectsAt([master], 'master-down')],
         };
@@ -113,10 +115,7 @@ export function promotionBlock(replica: Candidate, group: Group): PromotionBlock
   }
   if (!lacksDataset(replica)) return null;
   // Sentinels without guards go by the priority, which the replica reports as 0 while its guards are on.
-  const args =
-    group.electors === 'sentinels'
-      ? ['CONFIG', 'SET', 'data-loss-guards', 'no']
-      : ['CLUSTER', 'FAILOVER', 'FORCE'];
+  const args = group.electors === 'sentinels' ? GUARDS_OFF : ['CLUSTER', 'FAILOVER', 'FORCE'];
   return { reason: "it has never had that master's data", source: 'INFO replication', at: replica, args };
 }
 
