@@ -2,6 +2,7 @@
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
 import { between, betweenOnLogScale, oneOf, shuffled } from '../plan/draw.js';
 import {
+  maxDownAfterMs,
   rolesOf,
   votersOf,
   writesNoFiles,
@@ -234,7 +235,7 @@ class RoutineDraft {
       setup.topology === 'sentinel'
         ? oneOf(random, ['reset', 'reset', 'monitor-again', 'repeat-replicaof'] as const)
         : 'repeat-replicaof';
-    const endMs = Math.max(...this.steps.map(({ atMs }) => atMs)) + 8000;
+    const endMs = this.steps.reduce((max, { atMs }) => Math.max(max, atMs), 0) + 8000;
     for (let count = between(random, 1, kind === 'repeat-replicaof' ? 12 : 2); count > 0; count--)
       this.steps.push({ kind, atMs: onGrid(random.integer(endMs)) });
   }
@@ -274,7 +275,7 @@ class RoutineDraft {
   }
 
   private waitForFailover(): void {
-    this.nowMs += Math.max(...this.setup.downAfterMs);
+    this.nowMs += maxDownAfterMs(this.setup);
     this.wait(8000, 20_000);
   }
 

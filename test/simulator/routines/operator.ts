@@ -14,7 +14,7 @@ import { isLinkUp } from './group-state.js';
 import { keyOf, type Ledger } from './ledger.js';
 import type { Machine } from './machine.js';
 import type { Action, Ending, Setup } from './plan.js';
-import type { Command, Site } from './site.js';
+import type { Site } from './site.js';
 
 const LARGE_VALUE_BYTES = 4096;
 const SMALL_DISK_FACTOR = 2.6;
@@ -240,8 +240,8 @@ export class Operator {
     const { site } = this;
     const stranger = site.addServer('elsewhere', this.strangerSetup, site.setup.stock === 'all', null);
     site.start(stranger);
-    const commands = numbered('stranger', STRANGER_KEYS).map((name): Command => ['SET', keyOf(name), 1]);
-    this.until('the unrelated server has its keys', () => site.call(stranger, ...commands).at(-1) === 'OK');
+    const command = ['MSET', ...numbered('stranger', STRANGER_KEYS).flatMap((name) => [keyOf(name), 1])];
+    this.until('the unrelated server has its keys', () => site.call(stranger, command)[0] === 'OK');
     stranger.member.process.signal('SIGTERM');
     site.world.until(() => !stranger.member.isRunning);
     this.strangerFiles = stranger.readVolume();

@@ -81,6 +81,10 @@ export function votersOf({ topology }: Setup): Voter[] {
   return Array.from({ length: count }, (_, index): Voter => `voter-${index + 1}`);
 }
 
+export function maxDownAfterMs({ downAfterMs }: Setup): number {
+  return downAfterMs.reduce((max, ms) => Math.max(max, ms));
+}
+
 export function writesNoFiles({ persistence }: Setup): boolean {
   return persistence === 'diskless' || persistence === 'cache';
 }

@@ -5,7 +5,14 @@ import { readGroupState } from './group-state.js';
 import { Ledger } from './ledger.js';
 import { Operator } from './operator.js';
 import { isHealthy, type GroupState, type RoutineOutcome } from './outcome.js';
-import { describePlan, describeStep, writesNoFiles, type Routine, type RoutinePlan } from './plan.js';
+import {
+  describePlan,
+  describeStep,
+  maxDownAfterMs,
+  writesNoFiles,
+  type Routine,
+  type RoutinePlan,
+} from './plan.js';
 import { Site } from './site.js';
 
 export type LogListener = (atMs: number, member: string, line: string) => void;
@@ -118,7 +125,7 @@ class Run {
   /** A group that becomes healthy just before the limit gets the time to prove that. */
   private settle(): void {
     const { site } = this;
-    const limitMs = site.nowMs + SETTLE_LIMIT_MS + 2 * Math.max(...site.setup.downAfterMs);
+    const limitMs = site.nowMs + SETTLE_LIMIT_MS + 2 * maxDownAfterMs(site.setup);
     let stable: { readonly master: string | null; readonly sinceMs: number } | null = null;
     while (stable === null ? site.nowMs < limitMs : site.nowMs - stable.sinceMs < STABLE_MS) {
       site.world.advance(POLL_INTERVAL_MS);

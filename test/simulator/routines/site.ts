@@ -75,7 +75,9 @@ export class Site {
   /** For how long no server has started or been cut off. */
   get calmMs(): number {
     if (this.isolated !== null) return 0;
-    return this.nowMs - Math.max(this.healedAtMs, ...this.servers.map(({ startedAtMs }) => startedAtMs));
+    return (
+      this.nowMs - this.servers.reduce((max, { startedAtMs }) => Math.max(max, startedAtMs), this.healedAtMs)
+    );
   }
 
   addServer(name: string, setup: Setup, isStockInPlan: boolean, masterHost: string | null): Machine {
