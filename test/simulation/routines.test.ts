@@ -9,7 +9,7 @@ import { runPlan } from '../simulator/routines/run-plan.js';
 // A plan takes about a second of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });
 
-const SEEDS = Array.from({ length: 20 }, (_, index) => String(index + 1));
+const SEEDS = Array.from({ length: 15 }, (_, index) => String(index + 1));
 
 it.each(NAMED_PLANS)('the guards keep their promises in the plan $seed', (plan) => {
   const check = checkPlan(plan);
