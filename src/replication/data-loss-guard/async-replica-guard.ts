@@ -8,7 +8,7 @@
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { SaveReason } from '../../engine/persistence/rescued-files/kinds.js';
-import { historyOf } from '../dataset/histories.js';
+import { historyOf, sharedPoint } from '../dataset/histories.js';
 import type { DatasetFacts } from '../dataset/identity.js';
 import { isReplaceable, WINDOW_MS, withEarlierReport } from '../dataset/restart-window.js';
 import { serverFactsIn, type ServerFacts } from '../dataset/server-facts.js';
@@ -157,13 +157,10 @@ export class AsyncReplicaGuard {
     this.decideRefusal(master, discard);
     const { state, source } = this;
     if (state.kind === 'refusing') {
-      this.isUnsynchronised = false;
       this.failover.renew(this.context.sentinels(), [master.runId, source?.runId]);
       return { kind: 'refuse', reason: refusalText(state.reason) };
     }
-    const isForeign =
-      discard === null ? server.keyspace.size === 0 && source === null : discard.shared === null;
-    if (report !== null) this.isUnsynchronised = isForeign && master.keyCount > 0 && source === null;
+    if (report !== null) this.judgeOwnData(report);
     // Only a replica that has kept running can tell that the master has lost nothing, because another one may be stale itself.
     return { kind: master.isHeld && discard === null && source !== null ? 'confirm' : 'follow' };
   }
@@ -193,6 +190,13 @@ export class AsyncReplicaGuard {
     const backlogTtlMs = 1000 * config.values['repl-backlog-ttl'] || Infinity;
     const wasStreaming = steadyNowMs - (this.source?.endedMs ?? -Infinity) < backlogTtlMs;
     return { ...this.dataset.facts, runId: this.source?.runId, wasStreaming };
+  }
+
+  private judgeOwnData({ keyCount, histories }: ServerFacts): void {
+    const local = this.dataset.facts;
+    const isNew = this.source === null && (local.keyCount === 0 || this.origin === 'local');
+    const lacksAll = this.isUnsynchronised || (isNew && sharedPoint(local.histories, histories) === null);
+    this.isUnsynchronised = keyCount > 0 && lacksAll;
   }
 
   /** A refusal goes on if the master restarts again, because that brings no lost write back. */

@@ -90,7 +90,7 @@ function comparePositions(candidate: Dataset, known: Dataset): Comparison {
   if (results.length === 0) return unknown('it has none of the former shards');
   return (
     results.find(({ relation }) => relation === 'lacks-writes') ??
-    results.find(({ relation }) => relation === 'unknown') ??
+    results.find(({ relation }) => relation !== 'contains') ??
     CONTAINS
   );
 }
@@ -122,7 +122,7 @@ function compareShard(
   if (successors.length === 0) {
     // A master that has been a replica meanwhile shows a second history.
     const same = candidates.filter(({ runId, histories }) => runId === known.runId && histories.length === 1);
-    if (known.runId !== undefined && same.length > 0 && hasSlots(same, known)) return SAME_PROCESS;
+    if (known.runId && same.length > 0 && hasSlots(same, known)) return SAME_PROCESS;
     const isRemoved =
       known.durableGroup !== undefined &&
       candidates.every(

@@ -67,10 +67,10 @@ export class GroupDatasetHistory {
     return HISTORY_PREFIX + JSON.stringify(saved);
   }
 
-  /** Changes when the line is worth a write of the file. */
+  /** Changes when the line is worth a write of the file. For the number of keys that is at each power of two. */
   get signature(): string {
     const records = [...this.records.values()].map(({ runId, past }) => runId + past);
-    return [this.latestId, this.hasKeys, ...records].join();
+    return [this.latestId, Math.clz32(this.latest?.keyCount ?? 0), ...records].join();
   }
 
   get latestId(): string | null {

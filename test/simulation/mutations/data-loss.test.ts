@@ -1,9 +1,8 @@
 /** Deliberate faults in `data-loss-guards`. */
 import { ReplicaMigration } from '../../../src/cluster/replica-migration.js';
-import { DataLossGuard } from '../../../src/replication/data-loss-guard/data-loss-guard.js';
-import type { MasterReport } from '../../../src/replication/data-loss-guard/master-dataset-report.js';
+import { AsyncReplicaGuard } from '../../../src/replication/data-loss-guard/async-replica-guard.js';
 import { RescuedFiles } from '../../../src/engine/persistence/rescued-files/rescued-files.js';
-import type { ResyncVerdict } from '../../../src/replication/data-loss-guard/resync-safety-verdict.js';
+import type { ServerFacts } from '../../../src/replication/dataset/server-facts.js';
 import { FailoverRunner } from '../../../src/sentinel/failover/failover-runner.js';
 import { DatasetHistoryChecks } from '../../../src/sentinel/history/dataset-history-checks.js';
 import { Replica } from '../../../src/sentinel/instances/replica.js';
@@ -27,14 +26,30 @@ import { testMutations } from './mutation.js';
 import { all, patch, patchGetter, type Patch } from './patch.js';
 
 /** A replica takes such a master for one that has all of its writes. */
-function trustMasters(isTrusted: (report: MasterReport) => boolean = () => true): Patch[] {
-  return patch(
-    DataLossGuard,
-    'judge' as never,
-    (original: (report: MasterReport) => ResyncVerdict) =>
-      function (this: DataLossGuard, report: MasterReport): ResyncVerdict {
-        return isTrusted(report) ? { kind: 'covered' } : original.call(this, report);
-      } as never,
+function trustMasters(isTrusted: (master: ServerFacts) => boolean = () => true): Patch[] {
+  const trusting = new WeakSet<AsyncReplicaGuard>();
+  return all(
+    patch(
+      AsyncReplicaGuard,
+      'onReport',
+      (original) =>
+        function (this: AsyncReplicaGuard, master) {
+          if (master === null || !isTrusted(master)) {
+            trusting.delete(this);
+            return original.call(this, master);
+          }
+          trusting.add(this);
+          return { kind: 'confirm' };
+        },
+    ),
+    patch(
+      AsyncReplicaGuard,
+      'allowsReplacement',
+      (original) =>
+        function (this: AsyncReplicaGuard, position) {
+          return trusting.has(this) || original.call(this, position);
+        },
+    ),
   );
 }
 
@@ -88,13 +103,16 @@ testMutations([
   },
   {
     name: 'a replica copies the dataset of a master that has come back with an old snapshot',
-    apply: () => trustMasters(({ process }) => process !== null && process.keys.total > 0),
+    apply: () => trustMasters(({ keyCount }) => keyCount > 0),
     plan: (seed) => withLateSentinels(oldSnapshotScenario(seed)),
     rules: ['kept-writes'],
   },
   {
-    name: 'a replica trusts the new log of an empty master after its second start',
-    apply: () => trustMasters(({ process }) => process?.hasLoadedLog === true),
+    name: 'a replica trusts an empty master after its second start',
+    apply: () => {
+      const runIds = new Set<string>();
+      return trustMasters(({ runId }) => runIds.add(runId).size > 2);
+    },
     plan: secondEmptyStart,
     rules: ['kept-writes'],
   },

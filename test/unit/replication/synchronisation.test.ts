@@ -250,6 +250,7 @@ describe('partial resynchronisation', () => {
     const position = master.replication.streamPosition!;
     master.process.kill();
     const restarted = world.start('master');
+    restarted.call('SET', 'a', '1');
     restarted.replication.start(snapshotFacts(position));
     restarted.call('SET', 'b', '2');
     world.settle(restarted, replica);

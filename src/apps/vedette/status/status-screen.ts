@@ -117,7 +117,7 @@ function printRescuedFiles(screen: OutputPrinter, files: Status['rescuedFiles'],
   );
   const shown = showsAll ? files : files.slice(0, MAX_FILES);
   for (const { server, path, reason, sizeBytes, command } of shown) {
-    screen.line(`  ${wrap(`${server}: ${path} (${reason}, ${formatBytes(sizeBytes)})`, 4, 2)}`);
+    screen.line(`  ${wrap(`${server}: ${path} (${reason}, ${formatBytes(sizeBytes)}).`, 4, 2)}`);
     if (command !== null) screen.line(dim(withLineContinuations(command)));
   }
   if (shown.length < files.length)

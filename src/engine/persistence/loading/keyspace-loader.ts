@@ -19,6 +19,7 @@ import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
 import { PerKeyTestDelay } from '../snapshot/per-key-test-delay.js';
 import {
   BY_REPLICA_FIELD,
+  WRITES_END_FIELD,
   HISTORIES_FIELD,
   KEEPS_EXPIRED_FIELD,
   MIGRATION_FIELD,
@@ -117,7 +118,7 @@ export class KeyspaceLoader implements RdbSink {
       this.log.notice(`RDB memory usage when created ${(parseSafeInteger(value) / 1048576).toFixed(2)} Mb`);
     } else if (
       MOVE_FIELDS.includes(name) ||
-      [SESSIONS_FIELD, MIGRATION_FIELD, HISTORIES_FIELD, BY_REPLICA_FIELD].includes(name)
+      [SESSIONS_FIELD, MIGRATION_FIELD, HISTORIES_FIELD, WRITES_END_FIELD, BY_REPLICA_FIELD].includes(name)
     ) {
       this.keyspace.loadedFields.set(name, value);
     } else if (name.startsWith('%')) {

@@ -78,7 +78,8 @@ describe.each([
   test('a crashed server that has never had replicas serves immediately', () => {
     const group = new SentinelWorld();
     group.startServer('server-1', null, lines);
-    group.callInOrder('server-1', [['SET', 'counter', 1], ['SAVE']]);
+    group.call('server-1', 'SET', 'counter', 1);
+    group.call('server-1', 'SAVE');
     group.advance(1000);
     group.kill('server-1');
     expect(msUntilServing(group)).toBeLessThan(100);

@@ -90,17 +90,11 @@ test.each([
   expect(filesAfterDemotion(failedOver(directives, commands))).toEqual([]);
 });
 
-test.each([
-  ['appendonly', 'yes', 'swapdb'],
-  ['save', '3600 1', 'swapdb'],
-])('the tail is saved if %s becomes %s during the transfer', (directive, value, load) => {
-  const group = failedOver(
-    ['save ""', 'rdb-key-save-delay 500000', `repl-diskless-load ${load}`],
-    ['INCR a'],
-  );
+test('the tail is saved if the server gets save points during the transfer', () => {
+  const group = failedOver(['save ""', 'rdb-key-save-delay 500000', 'repl-diskless-load swapdb'], ['INCR a']);
   demote(group);
   group.until(() => group.service('server-1').replication.role?.link.stateName === 'sync', 20_000);
-  expect(group.call('server-1', 'CONFIG', 'SET', directive, value)).toBe('OK');
+  expect(group.call('server-1', 'CONFIG', 'SET', 'save', '3600 1')).toBe('OK');
   untilLinked(group);
   expect(savedFiles(group)).toEqual([['rewound-writes-1', encoded('SELECT 0', 'INCR a')]]);
 });

@@ -470,7 +470,9 @@ describe('a server of another group at a reused address', () => {
     write(group, 'server-1', 'ours');
     const address = group.address('server-1');
     group.virtualWorld.network.partition(['server-2'], ['their-master']);
-    const heal = group.virtualWorld.network.partition(group.sentinelNames());
+    group.advance(2000);
+    const sentinels = group.sentinelNames();
+    for (const name of sentinels) group.kill(name);
     group.losePower('server-1');
     group.virtualWorld.changeAddress('server-1');
     group.virtualWorld.host('their-master').switchOff();
@@ -479,7 +481,7 @@ describe('a server of another group at a reused address', () => {
     group.startServer('their-replica', 'their-master', STOCK);
     group.advance(1000);
     write(group, 'their-master', 'theirs', 50);
-    heal();
+    for (const name of sentinels) group.restart(name);
     group.advance(30_000);
     expect([group.masterAt('sentinel-1'), group.role('their-master')]).toEqual(['server-2', 'master']);
     expect(entryOf(group, 'their-replica')).toBeUndefined();

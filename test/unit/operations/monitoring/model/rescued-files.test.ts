@@ -19,5 +19,5 @@ test("the files of a member leave the group healthy, and their commands go to th
     ['b', 'truncated', 3, null],
     ['b', 'diverged', 3, 'vedette-cli -h a -p 6379 --pipe < /data/rewound-writes-1-7.aof'],
   ]);
-  expect(printed(status)).toContain('b: /data/lost-data-1-a.rdb (lost, 3 B)\n  $ vedette restore');
+  expect(printed(status)).toContain('b: /data/lost-data-1-a.rdb (lost, 3 B).\n  $ vedette restore');
 });
