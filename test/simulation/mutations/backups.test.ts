@@ -2,7 +2,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ManagedDatasetIdentity } from '../../../src/instance/administration/managed-dataset-identity.js';
 import { ServerRestore } from '../../../src/operations/backup/restoring/server-restore.js';
-import type * as Comparison from '../../../src/replication/dataset/dataset-comparison.js';
 import { CarelessBackups } from '../backups/careless-backups.js';
 import { overwrite, patch, type Patch } from './patch.js';
 
@@ -10,8 +9,8 @@ const MAX_SEEDS = 12;
 
 const faults = vi.hoisted(() => ({ mistaken: null as string | null, ignoresLabels: false }));
 
-vi.mock('../../../src/replication/dataset/dataset-comparison.js', async (importOriginal) => {
-  const original = await importOriginal<typeof Comparison>();
+vi.mock(import('../../../src/replication/dataset/dataset-comparison.js'), async (importOriginal) => {
+  const original = await importOriginal();
   const compareDatasets: typeof original.compareDatasets = (candidate, known) => {
     const result = original.compareDatasets(candidate, known);
     return result.relation === faults.mistaken ? { ...result, relation: 'contains' } : result;

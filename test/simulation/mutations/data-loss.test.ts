@@ -23,7 +23,7 @@ import {
   WITHOUT_PERSISTENCE,
 } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
-import { all, patch, patchGetter, type Patch } from './patch.js';
+import { all, patch, patchGetter, patchPrivate, type Patch } from './patch.js';
 
 /** A replica takes such a master for one that has all of its writes. */
 function trustMasters(isTrusted: (master: ServerFacts) => boolean = () => true): Patch[] {
@@ -90,7 +90,12 @@ function migrationFromDeadMaster(seed: string): Plan {
 testMutations([
   {
     name: 'a replica migrates away from a dead master',
-    apply: () => patch(ReplicaMigration, 'mayLeave' as never, () => (() => true) as never),
+    apply: () =>
+      patchPrivate(
+        ReplicaMigration,
+        (self) => self['mayLeave'],
+        () => () => true,
+      ),
     plan: migrationFromDeadMaster,
     timings: 8,
     rules: ['kept-writes'],
@@ -137,7 +142,12 @@ testMutations([
   },
   {
     name: 'sentinels promote a stale former master',
-    apply: () => patch(Replica, 'historyProblem' as never, () => (() => null) as never),
+    apply: () =>
+      patchPrivate(
+        Replica,
+        (self) => self['historyProblem'],
+        () => () => null,
+      ),
     plan: staleMasterScenario,
     timings: 2,
     rules: ['stale-promotion'],
