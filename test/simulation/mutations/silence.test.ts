@@ -60,7 +60,8 @@ testMutations([
     name: "a witness takes the replica's word that the master's machine is silent",
     apply: () =>
       patchGetter(Witness, 'master', function (this: Witness) {
-        return this.silentMember ?? undefined;
+        // Also null, so that the witness never counts its own link to the master.
+        return this.silentMember!;
       }),
     plan: planWith({ kind: 'partition', left: ['node-1'], right: ['node-2'] }, { shape: 'witness' }),
     rules: ['working-master'],
