@@ -42,7 +42,7 @@ export function writeReplicationFields(info: InfoWriter, server: Server, replica
   // Sentinels replace a master that its replicas refuse.
   if (role !== null && replication.guard.checksMaster) {
     info.field('empty_master', replication.guard.isRefusing ? 'refused' : 'none');
-    const { blockage } = replication.guard;
+    const { blockage } = replication.guard.replica;
     if (blockage !== null) {
       info.field('resync_blocked', blockage.kind);
       info.field('resync_blocked_reason', printable(blockage.reason));

@@ -9,7 +9,6 @@
 import type { Timer } from '../../base/platform/platform.js';
 import type { SaveReason } from '../../engine/persistence/rescued-files/kinds.js';
 import { historyOf, sharedPoint } from '../dataset/histories.js';
-import type { DatasetFacts } from '../dataset/identity.js';
 import { isReplaceable, WINDOW_MS, withEarlierReport } from '../dataset/restart-window.js';
 import { serverFactsIn, type ServerFacts } from '../dataset/server-facts.js';
 import type { MasterVerdict } from '../replica/handshake.js';
@@ -35,10 +34,14 @@ type State =
 const FOLLOWING: State = { kind: 'following' };
 /** The data are discarded without a file, by this server's settings. */
 const SKIPPED: State = { kind: 'secured', reason: 'lost', afterOffset: ALL_DATA };
+const NO_FILE =
+  'This replica discards its data without a file, because it is a cache or writes none to disk.';
 /** The facts of a master that denies INFO. */
 const UNKNOWN_MASTER = serverFactsIn(new Map());
 
 export class AsyncReplicaGuard {
+  /** There is evidence that the group has keys, and that this replica has none of them. As the master it would erase them. */
+  lacksDataset = false;
   private state = FOLLOWING;
   private origin: Origin = 'local';
   private assignment: Assignment = 'same';
@@ -46,8 +49,6 @@ export class AsyncReplicaGuard {
   private source: { readonly runId: string | undefined; endedMs: number } | null = null;
   /** The latest report of a master. */
   private master: { readonly facts: ServerFacts; readonly atMs: number } | null = null;
-  /** There is evidence that the group has keys, and that this replica has none of them. */
-  private isUnsynchronised = false;
   private readonly failover: FailoverRequest;
 
   constructor(
@@ -80,11 +81,6 @@ export class AsyncReplicaGuard {
     return this.state.kind === 'saving' || this.state.kind === 'cannot-save';
   }
 
-  /** As the master, this replica would erase the group's data when their holder returns. */
-  get lacksDataset(): boolean {
-    return this.isUnsynchronised;
-  }
-
   get blockage(): Blockage | null {
     const { state } = this;
     if (state.kind === 'refusing') return { kind: 'lost-history', reason: refusalText(state.reason) };
@@ -99,7 +95,7 @@ export class AsyncReplicaGuard {
     if (server.role === 'master') return;
     this.origin = this.persists || save !== null ? 'copy' : 'leftover';
     // An empty snapshot may be older than all data. An empty AOF shows that they were deleted.
-    this.isUnsynchronised = hadKeys && server.keyspace.size === 0 && !persistence.hasFoundLog;
+    this.lacksDataset = hadKeys && server.keyspace.size === 0 && !persistence.hasFoundLog;
   }
 
   /** @param assignment `same` if the present master has moved to another address */
@@ -137,7 +133,7 @@ export class AsyncReplicaGuard {
 
   /** The dataset is considered complete and up to date: it was synchronized or reloaded, or this server was promoted. */
   onDatasetAccepted(): void {
-    this.isUnsynchronised = false;
+    this.lacksDataset = false;
     this.enter(FOLLOWING);
   }
 
@@ -145,12 +141,8 @@ export class AsyncReplicaGuard {
   onReport(report: ServerFacts | null): MasterVerdict {
     const { server } = this.context;
     const nowMs = server.steadyNowMs;
-    const earlier = this.master;
-    const master = withEarlierReport(
-      report ?? UNKNOWN_MASTER,
-      earlier?.facts ?? null,
-      nowMs - (earlier?.atMs ?? 0),
-    );
+    const { facts: earlier = null, atMs = 0 } = this.master ?? {};
+    const master = withEarlierReport(report ?? UNKNOWN_MASTER, earlier, nowMs - atMs);
     this.master = { facts: master, atMs: nowMs };
     if (master.isLoading) return { kind: 'wait' };
     const discard = this.discardBy(master);
@@ -181,22 +173,18 @@ export class AsyncReplicaGuard {
   }
 
   private discardBy(master: ServerFacts): Discard | null {
-    const assignment = this.context.hasOtherShardData() ? 'operator' : this.assignment;
-    return discardOf(this.localFacts, this.origin, assignment, master);
-  }
-
-  private get localFacts(): DatasetFacts {
-    const { config, steadyNowMs } = this.context.server;
-    const backlogTtlMs = 1000 * config.values['repl-backlog-ttl'] || Infinity;
-    const wasStreaming = steadyNowMs - (this.source?.endedMs ?? -Infinity) < backlogTtlMs;
-    return { ...this.dataset.facts, runId: this.source?.runId, wasStreaming };
+    const { server, hasOtherShardData } = this.context;
+    const backlogTtlMs = 1000 * server.config.values['repl-backlog-ttl'] || Infinity;
+    const wasStreaming = server.steadyNowMs - (this.source?.endedMs ?? -Infinity) < backlogTtlMs;
+    const local = { ...this.dataset.facts, runId: this.source?.runId, wasStreaming };
+    return discardOf(local, this.origin, hasOtherShardData() ? 'operator' : this.assignment, master);
   }
 
   private judgeOwnData({ keyCount, histories }: ServerFacts): void {
     const local = this.dataset.facts;
     const isNew = this.source === null && (local.keyCount === 0 || this.origin === 'local');
-    const lacksAll = this.isUnsynchronised || (isNew && sharedPoint(local.histories, histories) === null);
-    this.isUnsynchronised = keyCount > 0 && lacksAll;
+    const lacksAll = this.lacksDataset || (isNew && sharedPoint(local.histories, histories) === null);
+    this.lacksDataset = keyCount > 0 && lacksAll;
   }
 
   /** A refusal goes on if the master restarts again, because that brings no lost write back. */
@@ -228,10 +216,7 @@ export class AsyncReplicaGuard {
       this.save(reason, discard, state.kind === 'conceded' ? state.error : null);
       return false;
     }
-    if (reason === 'lost')
-      context.server.log.warning(
-        'This replica discards its data without a file, because it is a cache or writes none to disk.',
-      );
+    if (reason === 'lost') context.server.log.warning(NO_FILE);
     this.enter(SKIPPED);
     return true;
   }

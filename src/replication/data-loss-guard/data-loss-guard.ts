@@ -1,24 +1,14 @@
 /** Composes the guards of one server, and passes the events of replication to those that apply. */
-import type { DiskBacklog } from '../disk-backlog/disk-backlog.js';
-import type { Replicas } from '../master/replicas.js';
 import type { MasterCheck } from '../replica/handshake.js';
 import type { AnnouncedPosition } from '../replica/snapshot-transfer.js';
-import type { HistoryEnd } from '../dataset/histories.js';
 import type { PreviousHistory } from '../ids-and-offsets.js';
 import { AsyncReplicaGuard } from './async-replica-guard.js';
-import { DurableReplicaGuard, relationOfSource, type DatasetPosition } from './durable-replica-guard.js';
+import { DurableReplicaGuard, relationOfSource } from './durable-replica-guard.js';
 import { GroupMarker, type Membership } from './group-marker.js';
-import type { Blockage, GuardContext } from './guard-context.js';
+import type { GuardContext } from './guard-context.js';
 import { hasAsyncGuards, LocalDataset } from './local-dataset.js';
 import { RestartedMaster } from './restarted-master.js';
 import type { Assignment } from './resync-verdict.js';
-
-export interface DataLossGuardContext extends GuardContext {
-  readonly diskBacklog: DiskBacklog;
-  readonly replicas: Replicas;
-  /** The position of an AOF that the server has not loaded; null if its dataset is in memory. */
-  readonly unloadedPosition: () => DatasetPosition | null;
-}
 
 export class DataLossGuard {
   readonly dataset: LocalDataset;
@@ -27,11 +17,11 @@ export class DataLossGuard {
   readonly master: RestartedMaster;
   private readonly marker: GroupMarker;
   /** The master's histories in the current handshake; null if it was not asked. */
-  private masterHistories: readonly HistoryEnd[] | null = null;
+  private masterHistories: readonly PreviousHistory[] | null = null;
 
-  constructor(private readonly context: DataLossGuardContext) {
-    const { server, persistence, history, diskBacklog } = context;
-    this.dataset = new LocalDataset(server, persistence, history, diskBacklog);
+  constructor(private readonly context: GuardContext) {
+    const { server, persistence } = context;
+    this.dataset = new LocalDataset(context);
     this.asynchronous = new AsyncReplicaGuard(context, this.dataset);
     this.durable = new DurableReplicaGuard(context, this.dataset);
     this.master = new RestartedMaster(server);
@@ -49,17 +39,13 @@ export class DataLossGuard {
     return hasAsyncGuards(server) || (isGrowingMember && values['min-replicas-to-acknowledge'] === 0);
   }
 
+  get replica(): AsyncReplicaGuard | DurableReplicaGuard {
+    return hasAsyncGuards(this.context.server) ? this.asynchronous : this.durable;
+  }
+
   /** The replica has the data that its master has lost, and keeps them. */
   get isRefusing(): boolean {
     return this.replica.isRefusing;
-  }
-
-  get blockage(): Blockage | null {
-    return this.replica.blockage;
-  }
-
-  get holdsLink(): boolean {
-    return this.replica.holdsLink;
   }
 
   get lacksDataset(): boolean {
@@ -125,7 +111,7 @@ export class DataLossGuard {
   }
 
   onSynchronised(): void {
-    this.context.history.addAncestors((this.masterHistories?.slice(1) ?? []) as PreviousHistory[]);
+    this.context.history.addAncestors(this.masterHistories?.slice(1) ?? []);
     this.asynchronous.onSynchronised();
   }
 
@@ -135,15 +121,11 @@ export class DataLossGuard {
     this.durable.onDatasetAccepted();
   }
 
-  private get replica(): AsyncReplicaGuard | DurableReplicaGuard {
-    return hasAsyncGuards(this.context.server) ? this.asynchronous : this.durable;
-  }
-
   /** A master stays in its group for as long as it keeps a backlog for replicas that are away. */
   private membership(isMarked: boolean): Membership {
     const { server, replicas, history } = this.context;
     if (!hasAsyncGuards(server)) return 'none';
-    if (this.master.isHeld || this.lacksDataset) return 'in-doubt';
+    if (this.master.isHeld || this.asynchronous.lacksDataset) return 'in-doubt';
     const hasGroup =
       server.role === 'replica' || replicas.count > 0 || (isMarked && history.stream.backlog !== null);
     return hasGroup && server.keyspace.size > 0 ? 'member' : 'none';

@@ -10,6 +10,7 @@
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { SaveReason } from '../../engine/persistence/rescued-files/kinds.js';
+import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import { compareServers, type Relation } from '../dataset/dataset-comparison.js';
 import { historyOf } from '../dataset/histories.js';
 import type { DatasetFacts } from '../dataset/identity.js';
@@ -19,12 +20,8 @@ import type { MasterVerdict } from '../replica/handshake.js';
 import { SAVE_RETRY_MS, type Blockage, type GuardContext } from './guard-context.js';
 import type { LocalDataset } from './local-dataset.js';
 
-/** What is known of a position in a replication stream. `term` is a stored term, which names its group. */
-export interface DatasetPosition {
-  readonly replid?: string;
-  readonly offset?: number;
-  readonly term?: string;
-}
+/** What is known of a position in a replication stream. */
+type DatasetPosition = Partial<StreamPosition>;
 
 type State =
   | { readonly kind: 'following' }
@@ -94,10 +91,8 @@ export class DurableReplicaGuard {
   /** Whether a snapshot from this source may replace the dataset now. If not, the link connects again later. */
   allowsReplacement(source: DatasetPosition): boolean {
     const { persistence, history } = this.context;
-    const relation = relationOfSource(source, {
-      ...persistence.snapshots.streamPosition(),
-      term: history.term,
-    });
+    const local = { ...persistence.snapshots.streamPosition(), term: history.term };
+    const relation = relationOfSource(source, local);
     return relation === 'contains' || this.secure(relation === 'unknown' ? 'unknown' : 'lost');
   }
 

@@ -1,7 +1,10 @@
 /** What the guards of asynchronous and of durable replicas share. */
 import type { Persistence } from '../../engine/persistence/persistence.js';
+import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Server } from '../../engine/server/server.js';
+import type { DiskBacklog } from '../disk-backlog/disk-backlog.js';
 import type { History } from '../history.js';
+import type { Replicas } from '../master/replicas.js';
 import type { HeardSentinel } from '../switchover/sentinel-announcements.js';
 
 /** The backoff after a failed save. */
@@ -11,6 +14,10 @@ export interface GuardContext {
   readonly server: Server;
   readonly persistence: Persistence;
   readonly history: History;
+  readonly diskBacklog: DiskBacklog;
+  readonly replicas: Replicas;
+  /** The position of an AOF that the server has not loaded; null if its dataset is in memory. */
+  readonly unloadedPosition: () => Partial<StreamPosition> | null;
   readonly sentinels: () => readonly HeardSentinel[];
   /** The dataset is that of a shard which this cluster node has left. */
   readonly hasOtherShardData: () => boolean;

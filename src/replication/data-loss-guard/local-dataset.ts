@@ -4,7 +4,6 @@
  * Snapshots store both, because PSYNC's single id does not survive FLUSHALL, a freed backlog or a second restart, and because its offset
  * also counts heartbeats.
  */
-import type { Persistence } from '../../engine/persistence/persistence.js';
 import type { TailSource } from '../../engine/persistence/rescued-files/backlog-tail-export.js';
 import {
   BY_REPLICA_FIELD,
@@ -20,9 +19,8 @@ import {
   type SharedPoint,
 } from '../dataset/histories.js';
 import type { DatasetFacts } from '../dataset/identity.js';
-import type { DiskBacklog } from '../disk-backlog/disk-backlog.js';
-import type { History } from '../history.js';
 import { forksOf, toOffset } from '../ids-and-offsets.js';
+import type { GuardContext } from './guard-context.js';
 
 /** When a replica has saved the snapshot that this server has loaded; null if none has. */
 export type ReplicaSave = 'running' | 'stopping' | null;
@@ -38,12 +36,8 @@ export class LocalDataset {
   private writeReplid: string | null = null;
   private writeEnd = 0;
 
-  constructor(
-    private readonly server: Server,
-    private readonly persistence: Persistence,
-    private readonly history: History,
-    private readonly diskBacklog: DiskBacklog,
-  ) {
+  constructor(private readonly context: GuardContext) {
+    const { server, persistence, history } = context;
     const { auxFields } = persistence.snapshots;
     auxFields.set(BY_REPLICA_FIELD, () => {
       if (!hasAsyncGuards(server) || server.role !== 'replica') return '';
@@ -63,14 +57,15 @@ export class LocalDataset {
 
   /** Function libraries count as keys, because a resynchronization replaces them too. */
   get facts(): DatasetFacts {
-    const keyCount = this.server.keyspace.size + this.persistence.snapshots.functions.length;
-    return { histories: this.history.lineage, writesEnd: this.writesEnd, slots: null, keyCount };
+    const { server, persistence, history } = this.context;
+    const keyCount = server.keyspace.size + persistence.snapshots.functions.length;
+    return { histories: history.lineage, writesEnd: this.writesEnd, slots: null, keyCount };
   }
 
   /** Null if no offset counts the last write. */
   get writesEnd(): HistoryEnd | null {
     this.trackChanges();
-    const { lineage, identity, stream } = this.history;
+    const { lineage, identity, stream } = this.context.history;
     const { writeReplid: replid, writeEnd: end } = this;
     if (replid !== null && lineage.some((history) => history.replid === replid)) return { replid, end };
     // A write since the beginning of the backlog would have been counted.
@@ -79,8 +74,13 @@ export class LocalDataset {
 
   /** The server has loaded its files, and has adopted their position if it can resume from it. */
   onStarted(): ReplicaSave {
-    const { server, history } = this;
-    const { lastLoadedPosition: last, lastLoadedWrite, loadedEnding, isLoadedAhead } = this.persistence.aof;
+    const { server, history } = this.context;
+    const {
+      lastLoadedPosition: last,
+      lastLoadedWrite,
+      loadedEnding,
+      isLoadedAhead,
+    } = this.context.persistence.aof;
     const save = server.keyspace.loadedFields.get(BY_REPLICA_FIELD);
     const logged = last === null ? [] : historyOf(last.replid, last.offset + 1);
     history.addAncestors([...logged, ...history.forksBefore(last?.replid ?? '')]);
@@ -96,13 +96,13 @@ export class LocalDataset {
 
   /** The server has loaded its log again, as after a rewind. */
   onReloaded(): void {
-    this.history.forgetAncestors();
+    this.context.history.forgetAncestors();
     this.onReplaced();
   }
 
   /** Runs once in each turn that has advanced the stream, so that the write path has nothing to do. */
   trackChanges(): void {
-    const { server, history } = this;
+    const { server, history } = this.context;
     if (server.keyspace.dirty === this.changeCount) return;
     this.changeCount = server.keyspace.dirty;
     if (history.stream.backlog !== null) this.setWritesEnd(history.identity.replid, history.offset + 1);
@@ -111,7 +111,7 @@ export class LocalDataset {
 
   /** The source of the writes after a point; null if neither the backlog nor the AOF reaches back to it. */
   tailAfter({ offset, localIndex }: SharedPoint): TailSource | null {
-    const { history, diskBacklog } = this;
+    const { history, diskBacklog } = this.context;
     this.trackChanges();
     if (localIndex > forksOf(history.identity).length || this.writeReplid === null) return null;
     // A replica has no backlog after a restart.
@@ -134,7 +134,7 @@ export class LocalDataset {
    * @param position that of the loaded files, if the server may not have adopted it
    */
   onReplaced(position?: HistoryEnd): void {
-    const { server, history } = this;
+    const { server, history } = this.context;
     const { loadedFields, dirty } = server.keyspace;
     history.addAncestors(parseHistories(loadedFields.get(HISTORIES_FIELD) ?? ''));
     const stored = parseHistories(

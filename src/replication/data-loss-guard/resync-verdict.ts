@@ -30,7 +30,8 @@ export function discardOf(
   assignment: Assignment,
   master: ServerFacts,
 ): Discard | null {
-  const { relation } = compareServers(master, local);
+  // A former master that follows another one has not kept its dataset by having run ever since.
+  const { relation } = compareServers(master, master.isMaster ? local : { ...local, runId: undefined });
   if (local.keyCount === 0 || relation === 'contains') return null;
   const shared = sharedPoint(local.histories, master.histories);
   // A failover has chosen this master, so its earlier history is no sign of a restart.

@@ -1,5 +1,4 @@
-/** The replication histories of a dataset: their text form, their fields in INFO, and the point where two lists diverge. Pure. */
-import type { InfoFields } from '../../client/info.js';
+/** The replication histories of a dataset: their text form, and the point where two lists diverge. Pure. */
 import {
   NO_REPLICATION_ID,
   parseReplicationId,
@@ -47,15 +46,4 @@ export function parseHistories(text: string): PreviousHistory[] {
 export function historyOf(id: string | undefined, end: number): PreviousHistory[] {
   const replid = id === NO_REPLICATION_ID ? null : parseReplicationId(id ?? '');
   return replid !== null && Number.isSafeInteger(end) && end > 0 ? [{ replid, end: end as Offset }] : [];
-}
-
-/** The replication histories in INFO, the current one first. Stock servers show at most two. Empty if INFO lacks the current one. */
-export function historiesInInfo(info: InfoFields): PreviousHistory[] {
-  const present = historyOf(info.get('master_replid'), Number(info.get('master_repl_offset')) + 1);
-  if (present.length === 0) return [];
-  return [
-    ...present,
-    ...historyOf(info.get('master_replid2'), Number(info.get('second_repl_offset'))),
-    ...parseHistories(info.get('repl_earlier_histories') ?? ''),
-  ];
 }

@@ -1,28 +1,28 @@
-/** A dataset's identity in INFO: parses it from any server's INFO, and formats the fields that a member's server adds. Pure. */
+/** A dataset's identity in INFO: derives it from a server's facts, and formats the fields that a member's server adds. Pure. */
 import * as v from 'valibot';
 import { hex } from '../../base/platform/json-schemas.js';
-import { fieldsOfValue, keyCountIn, type InfoFields } from '../../client/info.js';
-import { formatHistories, historiesInInfo, parseHistories, type HistoryEnd } from './histories.js';
+import { fieldsOfValue, type InfoFields } from '../../client/info.js';
+import { formatHistories } from './histories.js';
 import { labelShape, type DatasetIdentity, type DatasetLabel, type ShardPosition } from './identity.js';
+import { serverFactsIn } from './server-facts.js';
 
 /**
  * The identity of one server's data, from the default sections of INFO. Missing fields only make comparisons `unknown`.
  * @param slots those of a cluster's shard; `joinShards` then gives the identity of the cluster
  */
 export function identityInInfo(info: InfoFields, slots: ShardPosition['slots'] = null): DatasetIdentity {
-  const isIncomplete = info.get('loading') === '1' || info.has('replica_dataset');
-  const listed = parseHistories(info.get('dataset_histories') ?? '');
-  const histories = isIncomplete ? [] : listed.length > 0 ? listed : historiesInInfo(info);
+  const facts = serverFactsIn(info);
+  // A dataset that is incomplete or withheld has no position.
+  const histories = facts.isLoading || facts.isHeld || info.has('replica_dataset') ? [] : facts.histories;
   const durableGroup = info.get('durable_group');
-  const keyCount = keyCountIn(info);
   // An empty section of the keyspace looks like a missing one, so only a server that shows its persistence counts as empty.
-  const isCounted = keyCount > 0 || (keyCount === 0 && info.get('loading') === '0');
+  const isCounted = facts.keyCount > 0 || info.get('loading') === '0';
   const position = {
     histories,
-    writesEnd: writesEndIn(info, histories),
+    writesEnd: histories.length === 0 ? null : facts.writesEnd,
     slots,
     durableGroup: v.is(hex, durableGroup) ? durableGroup : undefined,
-    keyCount: isCounted ? keyCount : undefined,
+    keyCount: isCounted ? facts.keyCount : undefined,
   };
   return { label: labelInInfo(info), shards: [position] };
 }
@@ -62,11 +62,4 @@ export function datasetFields(
     dataset_histories: formatHistories(histories),
     dataset_writes_end: formatHistories(writesEnd === null ? [] : [writesEnd]),
   };
-}
-
-function writesEndIn(info: InfoFields, histories: readonly HistoryEnd[]): HistoryEnd | null {
-  if (histories.length === 0) return null;
-  const reported = info.get('dataset_writes_end');
-  if (reported !== undefined) return parseHistories(reported).at(0) ?? null;
-  return info.get('repl_backlog_active') === '1' ? histories[0] : null;
 }

@@ -28,10 +28,8 @@ export function lossByRestart(master: ServerFacts, copy: DatasetFacts): string |
   // A server that has followed this process has gone on from it, and not from its predecessor.
   if (copy.keyCount === 0 || copy.histories.some(({ replid }) => replid === current?.replid)) return null;
   // Data from an unknown process are presumed to be older than a master that is this young.
-  const { relation, reason } = compareServers(master, {
-    ...copy,
-    runId: copy.runId ?? (isYoung ? '' : undefined),
-  });
+  const runId = copy.runId ?? (isYoung ? '' : undefined);
+  const { relation, reason } = compareServers(master, { ...copy, runId });
   if (relation !== 'lacks-writes') return null;
   if (loaded.length === 0 || master.keyCount === 0) return reason;
   const atStart = { histories: loaded, writesEnd: loaded[0], slots: null };

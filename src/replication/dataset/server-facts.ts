@@ -1,6 +1,7 @@
-/** What a server's INFO says about its dataset and its start. Replicas and sentinels judge it by these facts alone. Pure. */
+/** What a server's INFO says about its dataset and its start. Every comparison of running servers begins here. Pure. */
 import { countKeys, fieldsOfValue, type InfoFields } from '../../client/info.js';
-import { historiesInInfo, type HistoryEnd } from './histories.js';
+import type { PreviousHistory } from '../ids-and-offsets.js';
+import { historyOf, parseHistories, type HistoryEnd } from './histories.js';
 import { LOADED_KINDS, type DatasetFacts } from './identity.js';
 
 /** The field in which a guarded server describes its start. For other servers the same facts are inferred. */
@@ -20,6 +21,7 @@ export interface StartFacts {
 
 export interface ServerFacts extends Omit<DatasetFacts, 'loaded'>, StartFacts {
   readonly runId: string;
+  readonly histories: readonly PreviousHistory[];
   readonly keyCount: number;
   /** The keys without a time to live. Only a write changes their number. */
   readonly persistentKeyCount: number;
@@ -38,20 +40,19 @@ export function formatStart({ loaded, ageMs, hasWritten, isPromoted, isHeld }: S
 
 /** Missing and malformed fields are no evidence. */
 export function serverFactsIn(info: InfoFields): ServerFacts {
-  const histories = historiesInInfo(info);
+  const histories = historiesIn(info);
   const keys = countKeys(info);
-  const isMaster = info.get('role') === 'master';
   const start = reportedStart(info) ?? inferredStart(info, keys.total);
   return {
     ...start,
     runId: info.get('run_id') ?? '',
     histories,
-    writesEnd: isMaster ? writesEndOfMaster(info, histories, start) : (histories.at(0) ?? null),
+    writesEnd: writesEndIn(info, histories),
     slots: null,
     keyCount: keys.total,
     persistentKeyCount: keys.persistent,
     changes: { count: Number(info.get('rdb_changes_since_last_save')), saves: Number(info.get('rdb_saves')) },
-    isMaster,
+    isMaster: info.get('role') === 'master',
     isLoading: info.get('loading') === '1' && !start.isHeld,
     isGuarded: info.get('data_loss_guards') === 'yes',
   };
@@ -83,13 +84,9 @@ function inferredStart(info: InfoFields, keyCount: number): StartFacts {
 
 function inferLoaded(info: InfoFields, keyCount: number): StartFacts['loaded'] {
   if (info.get('aof_enabled') === '1') {
-    const [baseBytes, aofBytes, inputBytes] = [
-      'aof_base_size',
-      'aof_current_size',
-      'total_net_input_bytes',
-    ].map((name) => Number(info.get(name)));
+    const [baseBytes, aofBytes] = [Number(info.get('aof_base_size')), Number(info.get('aof_current_size'))];
     // The size of the base is 0 in the process that has created the AOF. Without an RDB preamble it stays 0 after a restart.
-    const isNew = baseBytes === 0 && aofBytes <= inputBytes;
+    const isNew = baseBytes === 0 && aofBytes <= Number(info.get('total_net_input_bytes'));
     return isNew || (keyCount === 0 && aofBytes <= baseBytes) ? 'nothing' : 'log';
   }
   // Before Redis 7 this field is missing, and a master ignores the replication id of its snapshot.
@@ -98,12 +95,19 @@ function inferLoaded(info: InfoFields, keyCount: number): StartFacts['loaded'] {
   return loadedKeys === '0' ? 'nothing' : 'snapshot';
 }
 
+/** The current one is first. Stock servers show at most two. */
+function historiesIn(info: InfoFields): PreviousHistory[] {
+  const listed = parseHistories(info.get('dataset_histories') ?? '');
+  const present = historyOf(info.get('master_replid'), Number(info.get('master_repl_offset')) + 1);
+  if (listed.length > 0 || present.length === 0) return listed;
+  const former = historyOf(info.get('master_replid2'), Number(info.get('second_repl_offset')));
+  return [...present, ...former, ...parseHistories(info.get('repl_earlier_histories') ?? '')];
+}
+
 /** Without a backlog the offsets do not count a master's writes. */
-function writesEndOfMaster(
-  info: InfoFields,
-  histories: readonly HistoryEnd[],
-  start: StartFacts,
-): HistoryEnd | null {
-  if (!start.hasWritten && histories.length > 1) return histories[1];
-  return info.get('repl_backlog_active') === '1' ? (histories.at(0) ?? null) : null;
+function writesEndIn(info: InfoFields, histories: readonly HistoryEnd[]): HistoryEnd | null {
+  const reported = info.get('dataset_writes_end');
+  if (reported !== undefined) return parseHistories(reported).at(0) ?? null;
+  const isCounted = info.get('repl_backlog_active') === '1' || info.get('role') === 'slave';
+  return isCounted ? (histories.at(0) ?? null) : null;
 }

@@ -99,7 +99,7 @@ export class ReplicaRole implements LinkOwner {
   }
 
   get isSavingDataset(): boolean {
-    return this.context.guard.holdsLink;
+    return this.context.guard.replica.holdsLink;
   }
 
   isContactUrgent(isPortClosed: boolean): boolean {

@@ -51,11 +51,6 @@ export class SentinelAnnouncements {
     server.pubsub.observe(HELLO_CHANNEL, (message) => this.onHello(message));
   }
 
-  /** A sentinel has published a hello since this server started. */
-  get hasHeardSentinel(): boolean {
-    return this.heard.size > 0;
-  }
-
   /** The sentinels that have published a hello lately. */
   get sentinels(): HeardSentinel[] {
     const sinceMs = this.server.steadyNowMs - HELLO_VALID_MS;

@@ -60,11 +60,7 @@ export class DatasetHistoryChecks {
   carriesHellos(server: Server): boolean {
     if (!this.sentinel.hasGuards || server.infoRefusedMs !== null) return true;
     if (server.role === 'replica') return server.isProven && server.identifiedSinceMs !== null;
-    const { history, dataset, isInDoubt } = server;
-    if (history.latestId === null) return true;
-    return (
-      server.identifiedSinceMs !== null && (!isInDoubt || history.generationOf(dataset?.histories ?? []) > 0)
-    );
+    return server.history.latestId === null || (server.identifiedSinceMs !== null && server.isOfGroup);
   }
 
   /** Whether the server that now responds at an address may be sent REPLICAOF. */
@@ -89,25 +85,15 @@ export class DatasetHistoryChecks {
 
   #verdictOn(instance: Server, server: ObservedServer): HistoryVerdict {
     if (!this.sentinel.hasGuards) return CURRENT;
-    const { history, dataset, isDurable, dataLoss, address, failoverInProgress, suspected } =
-      groupOf(instance);
+    const master = groupOf(instance);
+    const { history, dataset, isDurable } = master;
     const verdict = verdictOn(server, history, isDurable);
-    // A sentinel destroys no data that cannot be saved. One that follows the master is beyond its protection.
-    const isProtected =
-      !server.dataset.isGuarded && !instance.follows(address) && instance.role === 'replica';
-    if (
-      !isProtected ||
-      dataset === null ||
-      isDurable ||
-      dataLoss.sinceMs !== null ||
-      failoverInProgress ||
-      suspected
-    )
-      return verdict;
-    const loss = mayReconfigure(verdict) ? lossOf(dataset, server, history) : null;
-    return loss === null
-      ? verdict
-      : { kind: 'ahead', reason: `it has data that the master has lost (${loss})` };
+    // A sentinel destroys no data that cannot be saved. A server that follows the master is beyond its protection.
+    const isProtected = instance !== master && !server.dataset.isGuarded && !instance.follows(master.address);
+    const isSettled = !master.isInDoubt && !master.suspected && !master.failoverInProgress;
+    if (!isProtected || !isSettled || isDurable || !mayReconfigure(verdict)) return verdict;
+    const loss = dataset && lossOf(dataset, server, history);
+    return loss ? { kind: 'ahead', reason: `it has data that the master has lost (${loss})` } : verdict;
   }
 
   #findHolders(master: MonitoredMaster): void {
@@ -134,33 +120,28 @@ export class DatasetHistoryChecks {
     master.isInDoubt = dataLoss.sinceMs !== null || dataset.isLoading || dataset.isHeld || awaited.length > 0;
     if (master.hasLostData === hasLostData) return;
     sentinel.checkSoon(master);
-    for (const { name, reference: peer } of [...dataLoss.holders].slice(0, 1)) {
-      sentinel.log.warning(
-        `${master.name}: the server at the master's address lacks data that ${name} has, so it counts as failed`,
-      );
-      sentinel.events.publishFailover({ kind: 'master-refused', master: master.reference, peer });
-    }
+    const holder = [...dataLoss.holders].at(0);
+    if (holder === undefined) return;
+    const text = `the server at the master's address lacks data that ${holder.name} has, so it counts as failed`;
+    sentinel.log.warning(`${master.name}: ${text}`);
+    const peer = holder.reference;
+    sentinel.events.publishFailover({ kind: 'master-refused', master: master.reference, peer });
   }
 
   /** A guarded replica judges its master itself. The sentinel applies the same rule to the other servers. */
   #claimants(master: MonitoredMaster, running: readonly Replica[]): Replica[] {
     const { history } = master;
-    const refusedIds = running.flatMap(({ refusesMaster, replicationIds }) =>
-      refusesMaster ? replicationIds.slice(0, 1) : [],
-    );
-    const observed = this.#observe(master);
+    const refusedIds = running.filter((each) => each.refusesMaster).map((each) => each.replicationIds[0]);
+    const observed = this.sentinel.hasGuards ? this.#observe(master) : null;
     const isStranger = observed !== null && verdictOn(observed, history, false).kind === 'foreign';
     return running.filter((replica) => {
       if (refusedIds.includes(replica.replicationIds[0])) return true;
-      const server =
-        this.sentinel.hasGuards && replica.identifiedSinceMs !== null ? this.#observe(replica) : null;
-      if (server === null || observed === null || !mayReconfigure(verdictOn(server, history, false)))
-        return false;
+      const server = replica.identifiedSinceMs === null ? null : this.#observe(replica);
+      if (!server || !observed || !mayReconfigure(verdictOn(server, history, false))) return false;
       const { keyCount, histories, isGuarded } = server.dataset;
       if (isStranger) return keyCount > 0 && history.generationOf(histories) > 0;
-      return (
-        !(isGuarded && replica.follows(master.address)) && lossOf(observed.dataset, server, history) !== null
-      );
+      const judgesItself = isGuarded && replica.follows(master.address);
+      return !judgesItself && lossOf(observed.dataset, server, history) !== null;
     });
   }
 
@@ -215,9 +196,6 @@ export class DatasetHistoryChecks {
 
 /** By its last report on the present connection, the replica has the stream of the group's master. */
 function isLinked(replica: Replica): boolean {
-  return (
-    replica.identifiedSinceMs !== null &&
-    replica.masterLinkUp &&
-    replica.follows(replica.master.currentAddress)
-  );
+  const { identifiedSinceMs, masterLinkUp, master } = replica;
+  return identifiedSinceMs !== null && masterLinkUp && replica.follows(master.currentAddress);
 }

@@ -74,7 +74,10 @@ export function lossOf(
   if (isLeftover(server, history)) return null;
   const runId = history.writerOf(dataset.histories[0]?.replid) ?? record?.source?.runId;
   const wasStreaming = link !== 'none' && record?.past === 'replica';
-  return lossByRestart(master, { ...dataset, runId, wasStreaming });
+  // Another restarted master has only hellos after the position that it has loaded.
+  const writesEnd =
+    (dataset.isMaster && !dataset.hasWritten ? dataset.histories.at(1) : undefined) ?? dataset.writesEnd;
+  return lossByRestart(master, { ...dataset, runId, wasStreaming, writesEnd });
 }
 
 /** Data of later masters have greater generations. 0: the data come from no master of this group. */

@@ -107,11 +107,8 @@ export class GroupDatasetHistory {
 
   /** Whether a server has all that the master had at its last report. */
   isUpToDate(server: ServerFacts): boolean {
-    const { latest } = this;
-    return (
-      latest !== null &&
-      compareServers(server, { ...latest, writesEnd: latest.histories[0] }).relation === 'contains'
-    );
+    const all = this.latest && { ...this.latest, writesEnd: this.latest.histories.at(0) ?? null };
+    return all !== null && compareServers(server, all).relation === 'contains';
   }
 
   addMaster(name: string, report: ServerFacts): void {

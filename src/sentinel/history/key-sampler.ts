@@ -7,6 +7,8 @@ import type { KeySample } from './dataset-history-verdict.js';
 
 /** The names that are sampled in each database. */
 const SAMPLE_SIZE = 100;
+/** After these the next report begins another sample. */
+const TEMPORARY_ERRORS = ['LOADING', 'BUSY'];
 
 interface Sampling {
   readonly runId: string;
@@ -38,44 +40,28 @@ export class KeySampler {
     return 'pending';
   }
 
-  #sample(
-    server: ServerInstance,
-    reference: ServerInstance,
-    databases: readonly number[],
-    sampling: Sampling,
-  ): void {
+  #sample(server: ServerInstance, reference: ServerInstance, databases: number[], sampling: Sampling): void {
     const end = (result: KeySample): void => {
       sampling.result = result;
       this.onResult(server);
     };
-    // The next report begins another sample.
-    const retry = (): void => void this.#samplings.delete(server);
-    const call = (
-      target: ServerInstance,
-      name: string,
-      args: readonly string[],
-      then: (reply: Reply) => void,
-    ): void => {
-      const onReply = (reply: Reply): void => {
-        if (!(reply instanceof ReplyError)) then(reply);
-        else if (['LOADING', 'BUSY'].includes(reply.code)) retry();
-        else end('unavailable');
-      };
-      if (!target.send(name, args, NO_DISCLOSURE, onReply)) retry();
-    };
     // Each command carries its own SELECT, because other samples use the same connections.
-    const callIn: typeof call = (target, name, args, then) => {
-      let selected: Reply = null;
-      target.send('SELECT', [String(databases[0])], NO_DISCLOSURE, (reply) => (selected = reply));
-      call(target, name, args, (reply) =>
-        selected instanceof ReplyError ? end('unavailable') : then(reply),
-      );
+    const call = (target: ServerInstance, [name, ...args]: string[], then: (reply: Reply) => void): void => {
+      let error: Reply = null;
+      target.send('SELECT', [String(databases[0])], NO_DISCLOSURE, (reply) => (error = reply));
+      const isSent = target.send(name, args, NO_DISCLOSURE, (reply) => {
+        if (reply instanceof ReplyError) error = reply;
+        if (!(error instanceof ReplyError)) then(reply);
+        else if (!TEMPORARY_ERRORS.includes(error.code)) end('unavailable');
+        else this.#samplings.delete(server);
+      });
+      if (!isSent) this.#samplings.delete(server);
     };
     if (databases.length === 0) return end('unshared');
-    callIn(server, 'SCAN', ['0', 'COUNT', String(SAMPLE_SIZE)], (reply) => {
+    call(server, ['SCAN', '0', 'COUNT', String(SAMPLE_SIZE)], (reply) => {
       const names = Array.isArray(reply) && Array.isArray(reply[1]) ? reply[1].map(String) : [];
       if (names.length === 0) return end('unavailable');
-      callIn(reference, 'EXISTS', names, (count) =>
+      call(reference, ['EXISTS', ...names], (count) =>
         count === 0 ? this.#sample(server, reference, databases.slice(1), sampling) : end('shared'),
       );
     });

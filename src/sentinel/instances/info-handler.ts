@@ -185,9 +185,8 @@ export class InfoHandler {
     roleBefore: ServerInstance['reportedRole'],
   ): void {
     // A replica that has synchronized with another server at the master's address is not the group's.
-    const isKnown = !master.isInDoubt || master.history.generationOf(report.dataset.histories) > 0;
     for (const { host, port, isOnline } of report.role === 'master' ? report.replicas : [])
-      if (isKnown || !isOnline)
+      if (master.isOfGroup || !isOnline)
         this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
     this.sentinel.mistakes.checkMaster(master, report);
     if (master.durable?.state === 'leading') master.ledGroup = master.durable.group;

@@ -278,6 +278,11 @@ export class MonitoredMaster extends ServerInstance {
     return this.dataLoss.holders.size > 0;
   }
 
+  /** False while the server is in doubt and has another history, because it may then be unrelated. */
+  get isOfGroup(): boolean {
+    return !this.isInDoubt || this.history.generationOf(this.dataset?.histories ?? []) > 0;
+  }
+
   /** Another server is at the master's address now. A loss must not count against it, because it would be replaced without ODOWN. */
   forgetDataLoss(): void {
     this.dataLoss = new MasterDataLoss();

@@ -90,7 +90,12 @@ function migrationFromDeadMaster(seed: string): Plan {
 testMutations([
   {
     name: 'a replica migrates away from a dead master',
-    apply: () => patch(ReplicaMigration, 'mayLeave' as never, () => (() => true) as never),
+    // The saved file would hide that the shard has lost its last copy.
+    apply: () =>
+      all(
+        patch(ReplicaMigration, 'mayLeave' as never, () => (() => true) as never),
+        patch(RescuedFiles, 'saveSnapshot', () => (_reason, done) => done(null)),
+      ),
     plan: migrationFromDeadMaster,
     timings: 8,
     rules: ['kept-writes'],

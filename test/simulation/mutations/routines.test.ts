@@ -2,8 +2,8 @@
 import { RescuedFiles } from '../../../src/engine/persistence/rescued-files/rescued-files.js';
 import { AsyncReplicaGuard } from '../../../src/replication/data-loss-guard/async-replica-guard.js';
 import { RestartedMaster } from '../../../src/replication/data-loss-guard/restarted-master.js';
+import { DatasetHistoryChecks } from '../../../src/sentinel/history/dataset-history-checks.js';
 import { KeySampler } from '../../../src/sentinel/history/key-sampler.js';
-import { Replica } from '../../../src/sentinel/instances/replica.js';
 import { checkPlan, reportOfCheck } from '../../simulator/routines/check.js';
 import { routinePlanOf } from '../../simulator/routines/named-plans.js';
 import type { RoutinePlan } from '../../simulator/routines/plan.js';
@@ -71,14 +71,9 @@ testMutationsWith(compareWithRedis, [
     rules: ['destroyed-write'],
   },
   {
-    name: 'a sentinel takes the master of another name for a foreign server',
-    apply: () =>
-      wrapGetter(
-        Replica,
-        'isOutsider',
-        (isOutsider, { reportedRole }) => isOutsider || reportedRole === 'master',
-      ),
-    plan: () => routinePlanOf('second-name'),
+    name: 'a sentinel leaves a restarted replica alone',
+    apply: () => patch(DatasetHistoryChecks, 'mayReconfigure', () => () => false),
+    plan: () => routinePlanOf('second-master'),
     rules: ['availability'],
   },
 ]);

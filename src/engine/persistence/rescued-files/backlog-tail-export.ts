@@ -5,10 +5,11 @@ import { Request } from '../../../base/resp/request.js';
 import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { Server } from '../../server/server.js';
 import type { Excerpt } from './excerpt-writer.js';
-import { kindOfCommand } from './replicated-command-kinds.js';
 
 /** The bytes that are copied in one turn. Clients wait for each slice. */
 const SLICE_BYTES = 256 * 1024;
+
+const WITHOUT_DATA = ['ping', 'replconf', 'publish', 'spublish'];
 
 export interface TailSource {
   readonly sizeBytes: number;
@@ -110,4 +111,11 @@ export class BacklogTailExport implements Excerpt {
     const { databases, size } = this.server.keyspace;
     return index === this.source.lastDatabase && databases.at(index)?.size === size;
   }
+}
+
+/** `framing` is MULTI or EXEC: the writes need it, but it changes nothing by itself. */
+function kindOfCommand(request: Request): 'write' | 'select' | 'framing' | 'other' {
+  if (request.isWord(0, 'select')) return 'select';
+  if (request.isWord(0, 'multi') || request.isWord(0, 'exec')) return 'framing';
+  return WITHOUT_DATA.some((name) => request.isWord(0, name)) ? 'other' : 'write';
 }
