@@ -90,11 +90,15 @@ function migrationFromDeadMaster(seed: string): Plan {
 testMutations([
   {
     name: 'a replica migrates away from a dead master',
+    // The saved file would hide that the shard has lost its last copy.
     apply: () =>
-      patchPrivate(
-        ReplicaMigration,
-        (self) => self['mayLeave'],
-        () => () => true,
+      all(
+        patchPrivate(
+          ReplicaMigration,
+          (self) => self['mayLeave'],
+          () => () => true,
+        ),
+        patch(RescuedFiles, 'saveSnapshot', () => (_reason, done) => done(null)),
       ),
     plan: migrationFromDeadMaster,
     timings: 8,
