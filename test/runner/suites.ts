@@ -40,8 +40,8 @@ const CHANGE = [
   ...within('unit/instance', 'large-messages-in-reused-buffers large-values-in-shared-buffers'),
   ...within(
     'unit/operations/monitoring',
-    'findings-name-the-true-cause one-finding-per-cause two-causes waiting-group load/workload-reader',
-    'model/findings/clock-skew model/findings/low-disk-space model/predicted-next-failure model/advice/safe-advice',
+    'one-finding-per-cause load/workload-reader',
+    'model/findings/clock-skew model/findings/low-disk-space',
   ),
 ];
 
@@ -60,6 +60,22 @@ export const PARTS = {
   records: ['compatibility/'],
   // Members of this checkout and of the last release in one group; it builds that release from git's history.
   upgrades: ['upgrade/'],
+  // Further faults and mistakes at whole members in virtual time, and what `vedette status` says about them.
+  members: [
+    ...within(
+      'unit/member',
+      'failing-fsyncs slow-disks slow-loads distant-members harmful-clients client-waiting-times',
+      'operator-mistakes witness-changes growing-member-list group-before-durable-mode',
+      'sharded-faults lost-shards independent-shards servers-outside-the-layout',
+      'members-with-outdated-directories data-differing-from-majority internal-and-application-traffic',
+      'liveness/busy-servers decisions/memory-capacity access/cost-of-many-users',
+      'sentinel-port/external-replicas sentinel-port/clients-of-former-master',
+    ),
+    ...within(
+      'unit/operations/monitoring',
+      'findings-name-the-true-cause two-causes waiting-group model/predicted-next-failure model/advice/safe-advice',
+    ),
+  ],
   // Real members that are replaced, grow, shrink, fail, and have careless clients.
   procedures: within(
     'integration',
