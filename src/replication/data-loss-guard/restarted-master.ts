@@ -108,6 +108,7 @@ export class RestartedMaster {
 
   closeWindow(): void {
     this.timer?.cancel();
+    this.timer = null;
     this.enter('settled');
     this.server.pause.end('listening for replicas');
   }

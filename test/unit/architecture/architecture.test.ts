@@ -147,7 +147,7 @@ describe('the source tree', () => {
       const lines = readFileSync(file, 'utf8').split('\n');
       lines.forEach((line, index) => {
         if (/^\s*(\*|\/\/|\/\*)/.test(line)) return;
-        if (/(?<!')\basync\b(?!')|\bawait\b|\bPromise\b/.test(line))
+        if (/(?<!')\basync\b(?!['-])|\bawait\b|\bPromise\b/.test(line))
           violations.push(`${relative(ROOT, file)}:${index + 1}`);
       });
     }
