@@ -11,7 +11,9 @@ export async function bundlePage(): Promise<void> {
   const input = {
     input: join(SOURCE, 'main.tsx'),
     platform: 'browser',
-    tsconfig: join(SOURCE, 'tsconfig.json'),
+    // The settings are here, because the bundler ignores tsconfig.json below node_modules, where Bun builds a package from git.
+    tsconfig: false,
+    transform: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   } as const;
   const { code } = await bundle(input, { format: 'iife' });
   const license = readFileSync(join(root, 'node_modules', 'preact', 'LICENSE'), 'utf8');
