@@ -24,6 +24,8 @@ export interface ObservedReplica extends ReplicaFacts {
   /** Whether the replica reports the promoted server as its master, and whether that link is up. */
   readonly followsPromoted: boolean;
   readonly masterLinkUp: boolean;
+  /** Its master is another replica, for example because the leader of the last failover has yet to reconfigure it. */
+  readonly followsReplica?: boolean;
   /** The replica's next INFO will show whether REPLICAOF may be sent to it. */
   readonly isAwaited?: boolean;
   /** REPLICAOF must not be sent to the replica, because that could destroy data. */

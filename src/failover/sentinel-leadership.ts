@@ -45,6 +45,7 @@ const MAX_CHOICES = 3;
 const DURABLE_PROMOTION_TIMEOUT_MS = 5000;
 
 const NOT_CAUGHT_UP = 'the replica has not caught up with the master in time';
+const NOT_HANDED_OVER = 'the master has not completed FAILOVER in time; see its log';
 const NOT_DOWN = 'the master does not answer, but does not count as down yet';
 
 interface RefusedChoice {
@@ -374,10 +375,10 @@ export class SentinelLeadership {
       return;
     }
     const { ranked, refused } = rankReplicas(facts.replicas, limits);
-    // In a switchover, only a replica with a link to the master can catch up.
+    // In a switchover, only a replica with a link to the master can catch up. Another one may also get a late REPLICAOF of the last failover.
     const best =
       this.#method === 'switchover' && !limits.membersOnly
-        ? ranked.find(({ masterLinkUp }) => masterLinkUp)
+        ? ranked.find(({ masterLinkUp, followsReplica }) => masterLinkUp && followsReplica !== true)
         : ranked.at(0);
     // A replica also looks silent if this sentinel was too busy to query it. Waiting for its reply is cheaper than another election.
     const awaited = refused.some(
@@ -486,7 +487,7 @@ export class SentinelLeadership {
         {
           cause: 'promotion-failed',
           why: 'timeout',
-          text: this.#isMasterPaused && this.#isPlanned ? NOT_CAUGHT_UP : 'no promotion in time',
+          text: this.#isMasterPaused && this.#isPlanned ? NOT_HANDED_OVER : 'no promotion in time',
         },
         actions,
       );

@@ -128,6 +128,7 @@ export function leadershipFacts(
         replica.reportedRole === 'master' && (replica.durable === null || replica.leadingTerm !== null),
       followsPromoted: promoted !== null && replica.follows(promoted.address),
       masterLinkUp: replica.masterLinkUp,
+      followsReplica: master.replicas.values().some(({ address }) => replica.follows(address)),
       isProtected:
         replica.isOutsider || (replica.verdict.kind === 'ahead' && !master.dataLoss.holders.has(replica)),
     })),

@@ -211,7 +211,7 @@ export class InfoHandler {
       (isFormed(replica.durable) && replica.durable?.group === master.durable?.group);
     if (master.suspected && isOfGroup) this.#findMembers(master, replica);
     // A replaced master may have got a replica that it could report to no sentinel.
-    if (replica.hasSwitchedOver && !master.isDurable && !replica.isOutsider)
+    if (replica.hasSwitchedOver && !isOfGroup && !master.isDurable && !replica.isOutsider)
       this.sentinel.addReplica(
         master,
         this.sentinel.resolver.known(replica.masterHost, replica.masterPort),

@@ -93,3 +93,27 @@ it('a master that dies during the wait is replaced', () => {
   expect(failover(group)).toBe('OK');
   expect(group.masterAt('sentinel-1')).not.toBe('server-1');
 });
+
+it.each([3, 4])(
+  'failovers that alternate between two sentinels always leave one master of %i servers',
+  (servers) => {
+    const group = SentinelWorld.of(
+      servers,
+      2,
+      { downAfterMs: 2000, failoverTimeoutMs: 10_000 },
+      { latency: 5 },
+    );
+    for (let gapMs = 0; gapMs < 120; gapMs += 5) {
+      expect(failover(group)).toBe('OK');
+      group.advance(gapMs);
+      group.call('sentinel-2', 'SENTINEL', 'FAILOVER', MASTER_NAME);
+      group.advance(500);
+      const masters = group.runningNames.filter(
+        (name) => name.startsWith('server') && group.role(name) === 'master',
+      );
+      expect(masters, `after ${gapMs} ms`).toHaveLength(1);
+      group.advance(25_000);
+    }
+    expect(group.call('sentinel-1', 'SENTINEL', 'REPLICAS', MASTER_NAME)).toHaveLength(servers - 1);
+  },
+);
