@@ -139,6 +139,7 @@ export class Handshake {
   /** The master has sent no report of its dataset, as a stock one does not, so INFO is needed. */
   private needsInfo = false;
   private refusal: string | null = null;
+  private isLoginRefused = false;
   /** The reply to INFO or REPLCONF DATASET while it arrives. */
   private info: { text: string; leftBytes: number } | null = null;
 
@@ -164,11 +165,14 @@ export class Handshake {
     if (line === '' && this.info === null) return WAIT;
     if (line.startsWith('-LOADING') && (step === 'stock-node' || step === 'group' || step === 'dataset'))
       return this.giveUp(`Master is not ready: ${line}`, 'notice');
+    if (step === 'auth' ? line.startsWith('-') : step === 'listening-port' && line.startsWith('-NOAUTH')) {
+      this.isLoginRefused = true;
+      return this.giveUp(`Unable to AUTH to MASTER: ${line}`);
+    }
     switch (step) {
       case 'pong':
         return this.receivePong(line);
       case 'auth':
-        if (line.startsWith('-')) return this.giveUp(`Unable to AUTH to MASTER: ${line}`);
         return this.proceed();
       case 'listening-port':
       case 'ip-address':
@@ -202,8 +206,9 @@ export class Handshake {
     }
   }
 
-  get hasSentPsync(): boolean {
-    return this.expected[0] === 'psync';
+  /** Whether giving up means that the other server does not take over. A durable group tries the login again, because its switchover has a timeout. */
+  get endsFailover(): boolean {
+    return this.expected[0] === 'psync' || (this.isLoginRefused && this.options.group === null);
   }
 
   private receivePong(line: string): HandshakeStep {

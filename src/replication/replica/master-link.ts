@@ -435,7 +435,7 @@ export class MasterLink {
         connection.write(encodeCommands(step.commands));
         return;
       case 'give-up':
-        if (!handshake.hasSentPsync || this.owner.onPsyncReply(false)) this.disconnect(null);
+        if (!handshake.endsFailover || this.owner.onPsyncReply(false)) this.disconnect(null);
         return;
       case 'continue':
         if (!this.owner.onPsyncReply(true)) return;

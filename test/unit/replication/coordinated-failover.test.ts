@@ -103,6 +103,23 @@ describe('FAILOVER', () => {
     expect(a.call('SET', 'k', '3')).toBe('OK');
   });
 
+  it.each([{}, { masterauth: 'wrong' }])(
+    'is aborted when the master cannot log in at the replica: %j',
+    (login) => {
+      const world = new ReplicationWorld();
+      const a = world.start('a', login as Record<string, string>);
+      const b = world.start('b');
+      world.follow(b, a);
+      world.settle(a, b);
+      b.call('CONFIG', 'SET', 'requirepass', 'word');
+      expect(a.call('FAILOVER')).toBe('OK');
+      world.advance(100);
+      expect(a.info()).toMatchObject({ role: 'master', master_failover_state: 'no-failover' });
+      expect(a.logged('Unable to AUTH to MASTER')).toHaveLength(1);
+      expect(a.call('SET', 'k', '1')).toBe('OK');
+    },
+  );
+
   it('is aborted when the address of the replica leads to the master itself', () => {
     const world = new ReplicationWorld();
     const a = world.start('a');
