@@ -116,9 +116,10 @@ export class FileOrder {
   #chooseAof(record: FileOrderRecord, snapshotId: string): StartFile {
     const { platform, log } = this.server;
     const modifiedMs = (path: string): number => platform.disk.timesSync?.(path)?.modifiedMs ?? 0;
-    if (record.olderSnapshot === ANY_SNAPSHOT) this.#write(record.aof, snapshotId);
-    else if (modifiedMs(this.saving.path) > modifiedMs(this.#path))
+    const isAnyOlder = record.olderSnapshot === ANY_SNAPSHOT;
+    if (!isAnyOlder && modifiedMs(this.saving.path) > modifiedMs(this.#path))
       return this.#refuse('differ: the snapshot has older data, but was copied there later');
+    if (isAnyOlder || record.aof === 'on') this.#write('off', snapshotId);
     this.#relation = 'behind';
     log.warning(
       `Loading the AOF in ${this.aof.path} although appendonly is no, because it is newer than ${snapshotId === MISSING ? 'any snapshot' : this.saving.path}. ` +

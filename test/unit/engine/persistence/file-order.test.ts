@@ -46,6 +46,14 @@ beforeEach(() => {
   server = LoggedServer.started(world, { appendonly: 'no', appendfsync: 'always', save: '3600 1' });
 });
 
+it('a server without persistence loads a switched-on AOF once, so that deleted keys do not return at each start', () => {
+  restart('no', { save: '' });
+  switchAof('yes');
+  write('logged');
+  expect([restart('no', { save: '' }), restart('no', { save: '' })]).toEqual(['logged', null]);
+  expect(restart('yes')).toBe('logged');
+});
+
 describe.each(SETTINGS)('a start with appendonly %s', (appendonly) => {
   it.each([true, false])('loads an AOF that was switched on, each time (snapshot: %s)', (hasSnapshot) => {
     if (hasSnapshot) save('before');
