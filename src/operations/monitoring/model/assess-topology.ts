@@ -8,6 +8,7 @@ import { absentInstances } from './causes/down-instances.js';
 import { causesOf, rootsIn } from './causes/root-causes.js';
 import { availabilitySummaryOf } from './causes/availability-summary.js';
 import { clusterTopology } from './cluster-topology.js';
+import { unsavedData } from './diagnoses/data-loss-guard-blocks.js';
 import { DIAGNOSES } from './diagnoses/diagnoses.js';
 import { withResyncWarnings } from './diagnoses/resync-data-loss-warnings.js';
 import { exposureOf } from './data-loss-exposure.js';
@@ -24,7 +25,9 @@ export function assess(readings: Readings, cli: readonly string[]): Status {
   if (readings.group !== undefined) return assessGroup(readings.group, readings, cli);
   const context = assessmentContextOf(readings, topologyOf(readings), new AdviceWriter(cli, readings));
   const rules =
-    readings.mode === 'standalone' ? STANDALONE_RULES : [...COMMON_RULES, ...MANUAL_RULES, ...DIAGNOSES];
+    readings.mode === 'standalone'
+      ? [...STANDALONE_RULES, unsavedData]
+      : [...COMMON_RULES, ...MANUAL_RULES, ...DIAGNOSES];
   const observations = withResyncWarnings(
     rules.flatMap((rule) => [...rule(context)]),
     context,

@@ -136,6 +136,8 @@ test('a replica that cannot save what its master has lost names the error', asyn
     expect.stringContaining('cannot save'),
     expect.stringContaining('/server-2/'),
   ]);
+  const alone = await bench.status({ ...bench.targetOf(['server-2']), mode: 'standalone' });
+  expect(blockIn(alone).reason).toBe(block.reason);
   expect(follow(bench, block, 'discards')).toEqual(['CONFIG SET data-loss-guards no']);
   bench.world.advance(1000);
   expect(bench.call('server-2', 'DBSIZE')).toBe(0);

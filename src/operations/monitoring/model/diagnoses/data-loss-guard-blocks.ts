@@ -7,6 +7,7 @@ import { advice, type Step } from '../advice/step.js';
 import { fact, isMaster } from '../facts/observed-fact.js';
 import {
   addressesOf,
+  allServers,
   effectsAt,
   type Observation,
   type Rule,
@@ -17,54 +18,67 @@ import { fieldsFor } from '../sentinel-views.js';
 import { isVedette, type Candidate, type Group, type Hold, type Peer, type Server } from '../topology.js';
 import { sentinelGroups, watchersOf } from './sentinels-of-master.js';
 
-export const GUARD_BLOCKS: readonly Rule[] = [blockedResyncs, blockedPromotions, serversAhead, strangers];
+export const GUARD_BLOCKS: readonly Rule[] = [
+  unsavedData,
+  refusedMasters,
+  blockedPromotions,
+  serversAhead,
+  strangers,
+];
 
 const code = 'blocked-by-guard';
 const GUARDS_OFF = ['CONFIG', 'SET', 'data-loss-guards', 'no'];
 
-function* blockedResyncs({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
+/** The part that all findings about a blocked resynchronization have; null unless the server reports this kind of block. */
+function blockedResync(replica: Server, isUnsaved: boolean) {
+  const { address, info } = replica;
+  // The rest of the server's text is about the override.
+  const cause = info.get('resync_blocked_reason')?.split(/\. This (?:replica|server) keeps /)[0];
+  if (cause === undefined || (info.get('resync_blocked') === 'cannot-save') !== isUnsaved) return null;
+  const evidence = [fact(replica, `${address} refuses a full resynchronization`, true, 'INFO replication')];
+  return { cause, common: { code, members: [address], evidence } as const };
+}
+
+/** Also for a replica without sentinels, because this block lasts until an operator acts. */
+export function* unsavedData({ topology, adviceWriter }: AssessmentContext): Iterable<Observation> {
+  for (const replica of allServers(topology)) {
+    const block = blockedResync(replica, true);
+    if (block === null) continue;
+    yield {
+      ...block.common,
+      severity: 'advice',
+      title: 'A replica cannot save the data that a resynchronization would discard',
+      reason: `It keeps them and gets no new writes, and reports "${block.cause}".`,
+      commands: [
+        advice('Free space on its disk, or fix the permissions of its directory.'),
+        ...adviceWriter.discard(
+          'Otherwise switch its guards off until it has resynchronized. The replica then loses every key that only it has:',
+          replica,
+          GUARDS_OFF,
+        ),
+      ],
+      explains: effectsAt([replica], 'broken-replication'),
+    };
+  }
+}
+
+function* refusedMasters({ groups }: AssessmentContext): Iterable<Observation> {
   for (const { master, replicas } of groups) {
-    for (const replica of replicas) {
-      const { address, info } = replica;
-      // The rest of the server's text is about the override.
-      const cause = info.get('resync_blocked_reason')?.split(/\. This (?:replica|server) keeps /)[0];
-      if (cause === undefined) continue;
-      const common = {
-        code,
-        members: [address],
-        evidence: [fact(replica, `${address} refuses a full resynchronization`, true, 'INFO replication')],
-      } as const;
-      const ofLink = effectsAt([replica], 'broken-replication');
-      if (info.get('resync_blocked') === 'cannot-save') {
-        yield {
-          ...common,
-          severity: 'advice',
-          title: 'A replica cannot save the data that a resynchronization would discard',
-          reason: `It keeps them and gets no new writes, and reports "${cause}".`,
-          commands: [
-            advice('Free space on its disk, or fix the permissions of its directory.'),
-            ...adviceWriter.discard(
-              'Otherwise switch its guards off until it has resynchronized. The replica then loses every key that only it has:',
-              replica,
-              GUARDS_OFF,
-            ),
-          ],
-          explains: ofLink,
-        };
-      } else if (master.isAlive) {
-        yield {
-          ...common,
-          severity: 'at-risk',
-          title: 'A replica refuses a master that has lost data',
-          reason: `It keeps its data and waits for a failover. About ${master.address} it reports "${cause}".`,
-          commands: [
-            advice(
-              `Check again in ${WINDOW_MS / 1000} seconds. Without a failover the replica then saves its data in a file, and follows the master.`,
-            ),
-          ],
-          explains: [...ofLink, ...effectsAt([master], 'master-down')],
-        };
-      }
+    for (const replica of master.isAlive ? replicas : []) {
+      const block = blockedResync(replica, false);
+      if (block === null) continue;
+      yield {
+        ...block.common,
+        severity: 'at-risk',
+        title: 'A replica refuses a master that has lost data',
+        reason: `It keeps its data and waits for a failover. About ${master.address} it reports "${block.cause}".`,
+        commands: [
+          advice(
+            `Check again in ${WINDOW_MS / 1000} seconds. Without a failover the replica then saves its data in a file, and follows the master.`,
+          ),
+        ],
+        explains: [...effectsAt([replica], 'broken-replication'), ...effectsAt([master], 'master-down')],
+      };
     }
   }
 }
