@@ -21,7 +21,6 @@ export const INTERNAL_NAMES: Partial<Record<NameKind, readonly string[]>> = {
     'durable_is_joining',
     'durable_is_voter',
     'durable_isolated',
-    'durable_keeps_messages',
     'durable_list',
     'durable_master_lost',
     'durable_master_machine_silent',

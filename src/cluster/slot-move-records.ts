@@ -26,7 +26,7 @@ export interface RecordedState {
 /** A no-op record. Its commit proves that the master that wrote it still leads its group. */
 export const BARRIER = 'barrier';
 
-/** Stored logs have these kinds, and replicas of version 6 expect them, as REPLCONF SLOT-IMPORT. */
+/** Stored logs have these kinds, and replicas of the previous release expect them, as REPLCONF SLOT-IMPORT. */
 const IMPORT_KINDS = /^(begin|left|taking|taken|dropped) /;
 
 export class SlotMoveRecords {

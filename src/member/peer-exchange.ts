@@ -240,7 +240,6 @@ export class PeerExchange {
       names: group === null ? [] : [...membersIn({ list: settings.list, group }), ...keyring.names],
       reports: [{ name: settings.self, list: settings.list }, ...peers.reports],
       hasComponents: this.owner.hasComponents(),
-      isRefusedRun: request.sender !== null && peers.isRefusedRun(request.sender),
       hasSecret: groupToken !== null && users.accepts('peer', groupToken),
       isGroupUser: request.user && this.acceptsUser(request.user),
       hasKeyring: request.keyring?.stamp === stampOf(machine.platform.hash, keyring),

@@ -184,8 +184,6 @@ export const CHANGE_TIMEOUT_MS = 4500;
 export const SECRET_STEP_TIMEOUT_MS = 10_000;
 /** The passwords of an unreachable member stay valid for this time, which covers a restart. */
 export const PASSWORD_GRACE_MS = 10_000;
-/** The cluster bus keeps admitting the server of a member of protocol version 6 for this time after that member stops responding. */
-export const UNAUTHENTICATED_NODE_GRACE_MS = 30_000;
 /** An unreachable member loses its position in the queue for changes of users and settings after this time. */
 export const TURN_EXPIRY_MS = PROPAGATION_MS;
 /** The tombstone of a deleted user is kept for at least this time, which covers clock skew. */

@@ -10,6 +10,7 @@ import {
   SIGNATURE,
 } from '../../src/cluster/bus/wire-format.js';
 import { typeNumberOf } from '../../src/cluster/bus/message.js';
+import { commandOf } from '../../src/member/peers/protocol.js';
 import { newMembers, THREE } from '../support/counting-client.js';
 import { needs } from '../support/programs.js';
 import { encodeRequest } from '../support/resp.js';
@@ -57,7 +58,7 @@ const REQUESTS: Readonly<Record<string, Buffer>> = {
   replication: encodeRequest(['PSYNC', '?', '-1']),
   discovery: encodeRequest(['SENTINEL', 'MASTERS']),
   vote: encodeRequest(['REPLCONF', 'PREPARE', '1']),
-  member: encodeRequest(['MEMBER', JSON.stringify(MEMBER_REQUEST)]),
+  member: encodeRequest(commandOf(MEMBER_REQUEST)),
   metrics: Buffer.from('GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n'),
   bus: Buffer.concat([meetMessage(), Buffer.from('\r\n')]),
 };

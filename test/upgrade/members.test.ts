@@ -6,7 +6,6 @@ import { MEMBERS_PATH, PASSWORD } from '../simulator/serve/served-world.js';
 import { VirtualClient } from '../support/proxied-cluster.js';
 import { connect, THREE } from '../support/served-calls.js';
 import { DEFAULT_TIMES } from '../support/silent-machines.js';
-import { meetMember, startUnauthenticatedNode } from '../support/unauthenticated-node.js';
 import { MixedGroup } from './mixed-group.js';
 
 const SERVER_PORT = 16379;
@@ -228,7 +227,7 @@ test('a cluster is upgraded, although masters fail meanwhile, and members can go
   survivesItsMaster(group);
 });
 
-test('a cluster changes its shards only when all members are upgraded', () => {
+test('a cluster changes its shards while a member is not upgraded', () => {
   const members = [...'abcdefghi'];
   const group = new MixedGroup({ members, isCluster: true, hasMembersFile: true });
   const { current } = group;
@@ -238,14 +237,6 @@ test('a cluster changes its shards only when all members are upgraded', () => {
   const options = { members: twelve, isCluster: true, hasMembersFile: true };
   for (const host of 'jkl') current.start(host, options);
   for (const host of members) current.virtualWorld.host(host).disk.put(MEMBERS_PATH, twelve.join());
-  group.until(() =>
-    current.conditionsOf('a').join().includes('before all members are upgraded, and i:6379 runs'),
-  );
-  current.advance(3000);
-  expect(members.map((host) => layoutAt(host).version)).toEqual(members.map(() => 1));
-
-  group.stop('i');
-  group.start('i', current, options);
   group.until(() => members.every((host) => layoutAt(host).shards.length === 4));
   expect(layoutAt('i').voters).toHaveLength(9);
   group.expectAllWrites();
@@ -263,24 +254,6 @@ test('a sharded group is upgraded, although a machine fails meanwhile, and membe
   survivesItsMaster(group);
 });
 
-test('the upgrade of the last member closes the cluster bus, also to a node that has got in before', () => {
-  const group = new MixedGroup({ ...THREE, shardCount: 2 });
-  const { current } = group;
-  const views = () => group.hosts.map((host) => group.worldOf(host).serverOf(host, 1)!.cluster!.view);
-  const early = startUnauthenticatedNode(current, 'early');
-  meetMember(current, early, 'a', true);
-  group.until(() => views().every(({ nodeCount }) => nodeCount === 7));
-  for (const host of 'abc') group.restart(host);
-  group.until(() =>
-    views().every(({ nodeCount, usesShardElections }) => nodeCount === 6 && usesShardElections),
-  );
-  const late = startUnauthenticatedNode(current, 'late');
-  for (const host of 'abc') meetMember(current, late, host, true);
-  current.advance(3000);
-  expect(late('CLUSTER', 'INFO')).toContain('cluster_stats_messages_received:0');
-  group.expectAllWrites();
-});
-
 test('the servers of a sharded group refuse no link of each other during the upgrade', () => {
   const group = new MixedGroup({ ...THREE, shardCount: 2 });
   for (const host of 'abc') group.restart(host);
@@ -290,16 +263,16 @@ test('the servers of a sharded group refuse no link of each other during the upg
   expect([...lines, ...servers].filter((line) => line.includes('Refused a link'))).toEqual([]);
 });
 
-test('the upgrade ends the access of a password that the last release has retired, and keeps its proxy working', () => {
+test('a password that is retired during the upgrade rotates the secret, and a proxy of the last release goes on', () => {
   const group = new MixedGroup(THREE);
-  const { current, released } = group;
+  const { current } = group;
+  group.restart('a');
+  const login = () => group.worldOf('b').serverOf('b')!.server.config.values.masterauth;
+  const before = login();
   for (const passwords of [[PASSWORD, 'former'], [PASSWORD]]) {
-    for (const host of group.hosts) released.machine(host).passwords = passwords;
+    for (const host of group.hosts) group.worldOf(host).machine(host).passwords = passwords;
     current.advance(5000);
   }
-  const login = () => group.worldOf('a').serverOf('a')!.server.config.values.masterauth;
-  const before = login();
-  for (const host of group.hosts) group.restart(host);
   group.until(() => login() !== before);
   current.advance(5000);
   survivesItsMaster(group);

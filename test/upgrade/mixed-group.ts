@@ -2,8 +2,6 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'vitest';
-import { ProcessTable } from '../../src/base/platform/virtual/process-table.js';
-import { VirtualWatchdog } from '../../src/base/platform/virtual/watchdog.js';
 import { ServedClient } from '../simulator/serve/served-client.js';
 import { PASSWORD, ServedWorld, type ServedOptions } from '../simulator/serve/served-world.js';
 import { builtRelease } from '../support/builds.ts';
@@ -13,27 +11,6 @@ const loadReleased = async (path: string) =>
   import(pathToFileURL(join(await builtRelease(), 'dist', path)).href);
 export const { ServedWorld: ReleasedWorld } = (await loadReleased('simulator/serve/served-world.js')) as {
   ServedWorld: typeof ServedWorld;
-};
-const { ClusterView: ReleasedView } = await loadReleased('cluster/view/cluster-view.js');
-
-// The tests call both builds by today's names, and the release runs on today's virtual platform.
-for (const [{ prototype }, alias, name] of [
-  [ReleasedWorld, 'components', 'parts'],
-  [ReleasedWorld, 'startSidecarProxy', 'startFront'],
-  [ReleasedView, 'usesShardElections', 'electsInShard'],
-  [VirtualWatchdog, 'setPulsing', 'setHeartbeating'],
-]) {
-  Object.defineProperty(prototype, alias, {
-    configurable: true,
-    get(this: Record<string, unknown>) {
-      return this[name];
-    },
-  });
-}
-const { startWatchdog } = ProcessTable.prototype;
-ProcessTable.prototype.startWatchdog = function (options) {
-  const heartbeatPath = options.heartbeatPath ?? Reflect.get(options, 'pulsePath');
-  return startWatchdog.call(this, { ...options, heartbeatPath });
 };
 
 /** The machine of a released `--proxy-only`, through which the application writes. */

@@ -7,7 +7,6 @@ import type { Status } from '../../src/operations/monitoring/model/status.js';
 import { TopologySurvey } from '../../src/operations/monitoring/reading/topology-survey.js';
 import { PASSWORD } from '../simulator/serve/served-world.js';
 import { targetOfMembers } from '../../src/operations/monitoring/reading/member-probe-target.js';
-import { fromVersion6, toVersion6 } from '../../src/member/peers/version-6.js';
 import { settled } from '../simulation/verdict/served-experiment.js';
 import { builtRelease } from '../support/builds.ts';
 import { THREE } from '../support/served-calls.js';
@@ -15,32 +14,25 @@ import { MixedGroup } from './mixed-group.js';
 
 const CURRENT = {
   assess,
-  Survey: TopologySurvey,
+  TopologySurvey,
   targetOfMembers,
-  decodeReport: fromVersion6,
-  encodeReport: toVersion6,
 };
 const RELEASED = {} as typeof CURRENT;
 for (const path of [
-  'operations/monitoring/model/assess.js',
-  'operations/monitoring/reading/survey.js',
-  'apps/vedette/serve/member-target.js',
-  'member/peers/report-format.js',
+  'operations/monitoring/model/assess-topology.js',
+  'operations/monitoring/reading/topology-survey.js',
+  'operations/monitoring/reading/member-probe-target.js',
 ])
   Object.assign(RELEASED, await import(pathToFileURL(join(await builtRelease(), 'dist', path)).href));
 
 async function statusesOf(group: MixedGroup): Promise<Status[]> {
   const world = group.current;
   const running = group.hosts.filter((host) => group.worldOf(host).isRunning(host));
-  const sent = running.map((host) => {
-    const { report } = group.worldOf(host).machine(host).member!;
-    return (group.worldOf(host) === world ? CURRENT : RELEASED).encodeReport(report);
-  });
+  const reports = running.map((host) => group.worldOf(host).machine(host).member!.report);
   const statuses: Status[] = [];
   for (const tool of [CURRENT, RELEASED]) {
-    const reports = sent.map((each) => tool.decodeReport(each));
     const target = tool.targetOfMembers(reports[0].list, { password: PASSWORD }, () => reports);
-    const survey = new tool.Survey(world.virtualWorld.createProcess(`status-${world.nowMs}`), target);
+    const survey = new tool.TopologySurvey(world.virtualWorld.createProcess(`status-${world.nowMs}`), target);
     statuses.push(tool.assess(await settled(world, survey.readAll()), ['vedette-cli']));
     survey.close();
   }
@@ -55,10 +47,7 @@ test.each([THREE, { members: ['a', 'b'], witnesses: ['c'] }])(
       if (host !== null) group.restart(host);
       group.current.advance(3000);
       expect(
-        // The last release syncs once a second by default, which this one advises against.
-        (await statusesOf(group)).map(({ causes }) =>
-          causes.filter(({ codes }) => host === group.hosts.at(-1) || codes.join() !== 'unsynced-writes'),
-        ),
+        (await statusesOf(group)).map(({ causes }) => causes),
         `after ${host}`,
       ).toEqual([[], []]);
     }

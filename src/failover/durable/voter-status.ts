@@ -3,7 +3,7 @@
  * and a replica and its master exchange it in the handshake, as their introductions. A reader ignores the fields that it does not know.
  */
 import * as v from 'valibot';
-import { PROTOCOL_VERSION } from '../protocol-version.js';
+import { PROTOCOL_VERSION, UNNAMED_VERSION } from '../protocol-version.js';
 import { declarationShape, type MemberDeclaration } from './member-declaration.js';
 import {
   addressShape,
@@ -15,7 +15,6 @@ import {
 } from './membership-record.js';
 import { NO_HISTORY, serializeHistory, type HistoryPosition } from './history-position.js';
 import { compareTerms, formatTerm, type MemberId, type Term } from './term.js';
-import { impliedAnswerVersion, VERSION_6_ANSWER_FIELDS } from './version-6.js';
 import {
   decodeJson,
   flagShape,
@@ -124,7 +123,6 @@ export function formatVoterStatus(status: VoterStatus): string {
   return JSON.stringify({
     ...fields,
     protocol: PROTOCOL_VERSION,
-    ...VERSION_6_ANSWER_FIELDS,
     promised: formatTerm(promised),
     ...serializePosition(history, record),
     record: record === null ? null : formatRecord(record),
@@ -147,7 +145,6 @@ const optionalFlag = lenient(
 
 const answerShape = v.object({
   protocol: optionalAmount,
-  rules: v.optional(v.unknown()),
   id: memberIdShape,
   formerIds: memberIdsShape,
   inheritedIds: memberIdsShape,
@@ -191,10 +188,10 @@ const answerShape = v.object({
 export function parseVoterStatus(text: string): ReceivedStatus | null {
   const fields = decodeJson(text, answerShape);
   if (fields === null) return null;
-  const { protocol, rules, offset, olderHistory = NO_HISTORY, visitors, ...answer } = fields;
+  const { protocol, offset, olderHistory = NO_HISTORY, visitors, ...answer } = fields;
   const { record } = answer;
   return Object.assign(answer, {
-    protocol: protocol ?? impliedAnswerVersion({ rules }),
+    protocol: protocol ?? UNNAMED_VERSION,
     history: record !== null && offset > 0 ? { term: record.term, offset } : olderHistory,
     visitors: visitors?.slice(0, MAX_ADDRESS_HINTS),
   });

@@ -2,12 +2,11 @@
  * This server as a voter in a durable group. It stops acknowledging earlier masters, persists that promise, and only then reports its
  * history position to the candidate.
  */
-import { PROTOCOL_VERSION } from '../protocol-version.js';
+import { PROTOCOL_VERSION, UNNAMED_VERSION } from '../protocol-version.js';
 import type { VoterStatus } from './voter-status.js';
 import { formatRecord, parseAddress, parseRecord, type GroupRecord } from './membership-record.js';
 import type { Step } from './state-machine-types.js';
 import { compareTerms, formatTerm, NO_TERM, parseTerm, type Term } from './term.js';
-import { impliedVoteVersion } from './version-6.js';
 import type { VoterState } from './voter-state.js';
 
 export interface VoteRequest {
@@ -36,7 +35,7 @@ export function parseVoteRequest([text, label, version, option, value = '', deta
   const leading = option === 'LEADING' ? parseRecord(value) : null;
   const port = option === 'PORT' ? (parseAddress(`host:${value}`)?.port ?? null) : null;
   const syncedOffset = detail === 'SYNCED' && /^\d{1,16}$/.test(offset) ? Number(offset) : undefined;
-  const protocol = label === 'PROTOCOL' ? Number(version) || 0 : impliedVoteVersion(label);
+  const protocol = label === 'PROTOCOL' ? Number(version) || 0 : UNNAMED_VERSION;
   return term && { term, leading, syncedOffset, port, protocol };
 }
 

@@ -65,7 +65,6 @@ import { ReplicaConfigQuery } from './replica-config-query.js';
 import { ManagedDatasetIdentity } from './managed-dataset-identity.js';
 import { takeOver, takeoverShape } from './replica-takeover-command.js';
 import { MEMBER_TIMEOUT_MS, MAX_PAUSE_MS } from './timeouts.js';
-import { withVersion6Fields } from './version-6.js';
 
 const lineShape = v.object(changesLineFields);
 
@@ -270,10 +269,7 @@ export class ManagedServer implements Administration {
     const instruction = parseJson(textFromBytes(request.text(2)), instructionShape);
     if (instruction === null) reply.error('ERR Invalid instruction');
     else if (this.values === null) reply.error('LOADING The server is starting');
-    else
-      reply.bulk(
-        bytesFromText(JSON.stringify(withVersion6Fields(this.applyInstruction(instruction, this.values)))),
-      );
+    else reply.bulk(bytesFromText(JSON.stringify(this.applyInstruction(instruction, this.values))));
   }
 
   private handleBusyNotice({ reply }: Client, json: string): void {

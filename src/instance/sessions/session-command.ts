@@ -47,7 +47,6 @@ import { linkStateOf } from './proxy-link-states.js';
 import { notifyCheckpoint } from './messages/proxy-subscribers.js';
 import type { Sessions } from './sessions.js';
 import { formatToken, parseToken } from './session-token.js';
-import { VERSION_6_PROBES } from './version-6.js';
 
 const SESSION_VERSION = 3;
 const OLD_PROXY = `OLDRELEASE This proxy ${versionRefusal(MIN_PROTOCOL_VERSION - 1)}`;
@@ -197,9 +196,9 @@ function open(sessions: Sessions, client: Client): void {
 
 function chooseVersion(sessions: Sessions, client: Client, request: Request): void {
   const version = request.safeInteger(2);
-  if (version === SESSION_VERSION) sessions.versionedClients.add(client);
-  else if (version !== VERSION_6_PROBES.sessions)
-    return client.reply.error('ERR unknown version of sessions');
+  if (version !== SESSION_VERSION)
+    return client.reply.error(version < SESSION_VERSION ? OLD_PROXY : 'ERR unknown version of sessions');
+  sessions.versionedClients.add(client);
   client.reply.ok();
 }
 
@@ -217,8 +216,7 @@ function shareRefusal(client: Client, version: number): string | null {
 }
 
 function shares(client: Client, request: Request): void {
-  const version = request.safeInteger(2);
-  const refusal = shareRefusal(client, version === VERSION_6_PROBES.frames ? FRAME_VERSION : version);
+  const refusal = shareRefusal(client, request.safeInteger(2));
   if (refusal === null) client.reply.ok();
   else client.reply.error(refusal);
 }

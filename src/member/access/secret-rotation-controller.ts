@@ -1,7 +1,6 @@
 /** Rotates the members' shared secret (keyring.ts): when a member has left, when a client password is retired, and on an admin command. */
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
-import { isVersion6 } from '../../failover/protocol-version.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import { mayHaveVote } from '../decisions/member-removal.js';
 import type { GroupView } from '../decisions/group-view.js';
@@ -117,14 +116,11 @@ export class SecretRotationController {
   }
 }
 
-/**
- * Whether this member rotates the secret after a retirement: the first listed running member does. All members must have protocol version
- * 7, because version 6 would give the new secret to anybody who has the old one.
- */
+/** Whether this member rotates the secret after a retirement: the first listed running member does. */
 function handlesRetirements(groupView: GroupView): boolean {
-  const { localMember, all, hasMajority, hasProbedAll } = groupView;
+  const { localMember, hasMajority, hasProbedAll } = groupView;
   const first = membersIn(groupView).find((name) => groupView.reportOf(name)?.phase === 'running');
-  return first === localMember.name && hasMajority && hasProbedAll && !all.some(isVersion6);
+  return first === localMember.name && hasMajority && hasProbedAll;
 }
 
 /** The listed members, plus the members of a shard that is being removed, because they still have data to transfer. */

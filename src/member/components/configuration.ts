@@ -41,7 +41,7 @@ export interface ConfigurationInputs {
 
 export type ServerRole =
   | { readonly kind: 'member'; readonly master: MemberName | null; readonly acknowledgements: number }
-  | { readonly kind: 'node'; readonly admitsUnauthenticated: boolean };
+  | { readonly kind: 'node' };
 
 export function serverLines(inputs: ConfigurationInputs, role: ServerRole): string[] {
   const { settings, users, passwordHashes } = inputs;
@@ -132,7 +132,6 @@ function roleLines({ settings, users }: ConfigurationInputs, role: ServerRole): 
     'cluster-enabled yes',
     'cluster-shard-elections yes',
     `cluster-bus-secrets ${users.busSecrets}`,
-    `cluster-bus-secrets-optional ${role.admitsUnauthenticated ? 'yes' : 'no'}`,
     ...(settings.shard === undefined ? [] : [`cluster-port ${port + SHARD_BUS_OFFSET}`]),
     'databases 1',
     'min-replicas-to-acknowledge 1',

@@ -17,7 +17,6 @@ import { PEER_TIMEOUT_MS, RETRY_MS } from '../timeouts.js';
 import type { ReconcileResult, Controller, ControllerContext, ControllerReport } from './controller.js';
 import { ensureCredentials } from './server-credentials.js';
 import { SlotRecovery } from './slot-recovery.js';
-import { UnauthenticatedNodes } from './unauthenticated-nodes.js';
 
 /** The behavior that differs between a node under `--cluster` and a shard's server under `--shards`. */
 export interface NodePlacement {
@@ -35,7 +34,6 @@ export class ClusterController implements Controller {
   readonly recovery: SlotRecovery;
   private readonly conditionTimer: StatusConditionTimer<'out' | 'stale nodes'>;
   private readonly sentAtMs = new Map<string, number>();
-  private readonly unauthenticatedNodes: UnauthenticatedNodes;
   private hasData = false;
 
   constructor(
@@ -45,7 +43,6 @@ export class ClusterController implements Controller {
     this.readDirectory();
     this.server = new ServerProcess(context);
     this.recovery = new SlotRecovery(this.server, context.schedule);
-    this.unauthenticatedNodes = new UnauthenticatedNodes(context.schedule);
     this.conditionTimer = new StatusConditionTimer(context.schedule);
   }
 
@@ -88,18 +85,11 @@ export class ClusterController implements Controller {
     const mayStart =
       context.serverFiles.hasNodesFile ||
       (groupView.hasProbedAll && (!lacksMaster || (isStuck && isOnlyLoss)));
-    const admitsUnauthenticated = this.unauthenticatedNodes.update(groupView.contacts, groupView.group.id);
     if (server.downtime !== null && mayStart) {
       this.readDirectory();
-      server.start(serverLines(context.configurationInputs(), { kind: 'node', admitsUnauthenticated }));
+      server.start(serverLines(context.configurationInputs(), { kind: 'node' }));
     }
     if (view !== null) {
-      server.ensure('bus', [
-        'CONFIG',
-        'SET',
-        'cluster-bus-secrets-optional',
-        admitsUnauthenticated ? 'yes' : 'no',
-      ]);
       this.meet(unmet);
       this.forgetStaleNodes(local, view);
       if (layout !== null && isMember) this.joinShard(local, layout, view);

@@ -133,7 +133,7 @@ export class DatasetIdentityController {
     });
   }
 
-  /** Lets a restore continue when a majority has stored its branch. A member of 0.6.0 stores no branches, and is not waited for. */
+  /** Lets a restore continue when a majority has stored its branch. A member without an identity is not waited for. */
   private confirmRestore({ all, list }: GroupView, server: ServerProcess): void {
     const branch = restoreRequestOf(server)?.branch;
     if (branch === undefined || this.memberDirectory.identity.label.branch.base !== branch) return;

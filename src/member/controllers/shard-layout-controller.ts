@@ -5,7 +5,6 @@ import {
   acceptorsOf,
   decideConsensus,
   isLayoutQuorum,
-  version6MemberIn,
   withNewVoters,
   withVoters,
 } from '../decisions/shard-layout-consensus.js';
@@ -85,8 +84,7 @@ export class ShardLayoutController {
     const isCoordinator =
       localMember.name === acceptorsOf(layout).find((name) => groupView.reportOf(name)?.phase === 'running');
     const facts = this.sustainedConditions(groupView, layout);
-    const mayPropose = hasQuorum && (isShardedLayout(layout) || version6MemberIn(all) === undefined);
-    const wanted = mayPropose
+    const wanted = hasQuorum
       ? (this.requested(groupView, layout) ??
         (isCoordinator ? automaticStep(groupView, layout, facts) : layout))
       : layout;

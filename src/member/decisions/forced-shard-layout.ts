@@ -3,10 +3,10 @@
  * it. Pure.
  */
 import { majorityOf } from '../../failover/vote-count.js';
-import { isShardedLayout, type Layout } from '../model/shard-layout.js';
+import { type Layout } from '../model/shard-layout.js';
 import type { MemberName } from '../model/member-list.js';
 import type { GroupView } from './group-view.js';
-import { acceptorsOf, isLayoutQuorum, version6MemberIn } from './shard-layout-consensus.js';
+import { acceptorsOf, isLayoutQuorum } from './shard-layout-consensus.js';
 import { convergedLayout } from './shard-layout-convergence.js';
 
 /** More than the number of layout versions that the lost machines can have committed. */
@@ -25,7 +25,6 @@ export function abandonedMachines(groupView: GroupView, layout: Layout): MemberN
 
 /** The layout for `force-layout`, in which listed machines replace the abandoned ones; null if no such layout is possible. */
 export function forcedLayout(groupView: GroupView, layout: Layout): Layout | null {
-  if (!isShardedLayout(layout) && version6MemberIn(groupView.all) !== undefined) return null;
   const isAbandoned = abandonedMachines(groupView, layout).length > 0;
   const next = isAbandoned ? convergedLayout(groupView, layout, { drained: [], silent: [] }) : layout;
   // The operator has given up the lost disks, so a member with a new disk counts toward the quorum.

@@ -14,9 +14,8 @@ import { waiting, type MemberCondition } from '../model/status-conditions.js';
 import { blockedMoveOf } from './memory-capacity.js';
 import { abandonedMachines } from './forced-shard-layout.js';
 import type { GroupView } from './group-view.js';
-import { acceptorsOf, version6MemberIn } from './shard-layout-consensus.js';
-import { convergedLayout, machinesReplacedBy } from './shard-layout-convergence.js';
-import { hasNoSlots } from './shard-move.js';
+import { acceptorsOf } from './shard-layout-consensus.js';
+import { machinesReplacedBy } from './shard-layout-convergence.js';
 import { mostCurrentServer } from './shard-view.js';
 
 export function layoutConditions(groupView: GroupView, layout: Layout): MemberCondition[] {
@@ -24,20 +23,7 @@ export function layoutConditions(groupView: GroupView, layout: Layout): MemberCo
   if (abandoned.length > 0) return abandonmentConditions(groupView, abandoned);
   return isShardedLayout(layout)
     ? [...capacityConditions(groupView), ...goalConditions(groupView, layout)]
-    : upgradeNotes(groupView, layout);
-}
-
-function upgradeNotes(groupView: GroupView, layout: Layout): MemberCondition[] {
-  const outdated = version6MemberIn(groupView.all);
-  if (outdated === undefined) return [];
-  const drained = layout.shards.filter((_, index) => hasNoSlots(groupView, groupView.shards[index]));
-  return convergedLayout(groupView, layout, { drained, silent: [] }) === layout
-    ? []
-    : [
-        waiting(
-          `The shards do not follow the new list before all members are upgraded, and ${outdated} runs Vedette 0.6.`,
-        ),
-      ];
+    : [];
 }
 
 /**

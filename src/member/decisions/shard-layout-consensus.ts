@@ -18,7 +18,6 @@
  * A quorum is a majority of the acceptors that still have the directory which the layout records, or else all acceptors. So any two
  * quorums share a member that remembers its vote. The next version records the new directory, which cannot have voted before.
  */
-import { isVersion6 } from '../../failover/protocol-version.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import {
   hostsIn,
@@ -72,8 +71,6 @@ export function isLayoutQuorum(layout: Layout, members: readonly Voter[]): boole
 
 /** The layout with the directories that its acceptors report now. Its version stays. */
 export function withVoters<Kind extends Layout>(layout: Kind, reports: readonly Report[]): Kind {
-  // A member of protocol version 6 would store the same layout version without the voters.
-  if (version6MemberIn(reports) !== undefined) return { ...layout, voters: undefined };
   const voters = acceptorsOf(layout).flatMap((name) => {
     const id = reports.find((report) => report.name === name)?.id ?? recordedIdOf(layout, name);
     return id === undefined ? [] : { name, id };
@@ -86,11 +83,6 @@ export function withNewVoters(layout: Layout, reports: readonly Report[]): Layou
   const { voters } = withVoters(layout, reports);
   const isComplete = layout.voters !== undefined || voters?.length === acceptorsOf(layout).length;
   return isComplete ? nextVersion(layout, { voters }) : layout;
-}
-
-/** A member of protocol version 6 does not know the voters of a layout. With `--cluster` it does not vote. */
-export function version6MemberIn(reports: readonly Report[]): MemberName | undefined {
-  return reports.find(isVersion6)?.name;
 }
 
 export function decideConsensus({

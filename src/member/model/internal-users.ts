@@ -27,8 +27,6 @@ const PERMISSIONS: Readonly<Record<ComponentKind | 'node', Partial<Record<Intern
   server: {
     observer: `${STATUS_PERMISSIONS} ${LOAD_PERMISSIONS} ${BACKUP_PERMISSIONS}`,
     replica: '+ping +psync +replconf +member',
-    // Nothing logs in as this user, but `status` of protocol version 6 reports a replica that lacks a user of its master.
-    sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO_CHANNEL_RULE}`,
     proxy: '+ping +role +info +script|load +client|unblock +client|list',
     member:
       '+info +config|set +acl|setuser +replicaof +failover +script|kill +function|kill +member +dbsize +role',
@@ -184,8 +182,8 @@ export function passwordHash(hash: Hashing, password: string): string {
 }
 
 /**
- * Protocol version 6 accepts this token as proof of a password, although the password's hash suffices to compute it. Without passwords the
- * hash is empty.
+ * Proves a password until the group first retires one (`needsPasswordProof`), although the password's hash suffices to compute it. Without
+ * passwords the hash is empty.
  */
 export function passwordToken(hash: Hashing, hashOfPassword: string): string {
   return hash.sha256Hex(`member ${hashOfPassword}`);
@@ -199,7 +197,6 @@ export function passwordProof(hash: Hashing, password: string): string {
 /** The request fields that prove to a member that the sender knows client passwords. */
 export interface PasswordLogin {
   readonly passwordTokens: readonly string[];
-  /** Absent in protocol version 6. */
   readonly passwordProofs?: readonly string[];
 }
 

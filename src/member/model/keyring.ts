@@ -23,8 +23,8 @@ export const keyringShape = v.object({
   other: v.nullable(hex),
   /** The members for which the secret is meant. */
   names: v.array(memberName),
-  // The next two fields are not part of the keyring's stamp, because protocol version 6 drops them.
-  /** How often the group had retired a password when the secret was chosen. Absent until all members have version 7. */
+  // The next two fields are not part of the keyring's stamp, because the previous release computes it without them.
+  /** How often the group had retired a password when the secret was chosen. Absent until the first rotation. */
   retirements: v.optional(count),
   /** Whoever had a retired password may have read the hashes of the others, so a token made from a hash is refused (internal-users.ts). */
   needsPasswordProof: v.optional(v.boolean()),

@@ -30,8 +30,6 @@ export type ContactState =
       readonly reason: string;
       /** The report of a member with a different name that responds at this address. */
       readonly found?: Report;
-      /** For `old-release`: the run id of the process that reported the unsupported version. */
-      readonly runId?: string;
     };
 
 export type Contacts = ReadonlyMap<MemberName, Contact>;

@@ -15,7 +15,7 @@ export interface Layout {
   readonly shards: readonly Shard[];
   /** The ids of the members, or with `--shards` of the servers, that claim the slots when the cluster is formed, in slot order. */
   readonly firstOwners: readonly string[];
-  /** The data directory with which each acceptor votes on the next version. Absent until no member of protocol version 6 runs. */
+  /** The data directory with which each acceptor votes on the next version. Absent until all acceptors have reported one. */
   readonly voters?: readonly { readonly name: MemberName; readonly id: string }[];
 }
 

@@ -13,8 +13,7 @@
  * stalls and fitness.
  *
  * Different releases read each other's reports, so field names cannot change, and new fields are optional. An absent `flag` means false.
- * Any other absent field either does not apply, is not known yet, or comes from a release that lacks it. peers/version-6.ts converts
- * reports for members of 0.6.0.
+ * Any other absent field either does not apply, is not known yet, or comes from a release that lacks it.
  */
 import * as v from 'valibot';
 import { quarantinedCallShape } from '../../instance/administration/member-protocol.js';
@@ -95,7 +94,7 @@ export const serverViewShape = v.object({
   term: count,
   termOwner: v.optional(hex),
   offset: count,
-  /** The id of the server's current replication history. Absent in protocol version 6. */
+  /** The id of the server's current replication history. */
   replid: v.optional(v.string()),
   /** The server's state as a cluster node; null outside a cluster. */
   node: v.nullable(
@@ -308,7 +307,7 @@ export const reportShape = v.object({
   shardLabel: v.string(),
   memory: machineMemoryShape,
   group: v.nullable(groupShape),
-  /** The dataset's identity. Absent before the group is formed, and in protocol version 6. */
+  /** The dataset's identity. Absent before the group is formed. */
   identity: v.optional(groupIdentityShape),
   /** The evidence of existing data that this member finds. Reported until its group serves clients. */
   signs: v.optional(v.array(dataEvidenceShape)),
@@ -334,7 +333,7 @@ export const reportShape = v.object({
   hasSource: v.boolean(),
   /** The SHA-256 of each password in this member's own settings. */
   passwordHashes: v.array(hex),
-  /** The verifier of each password in `passwordHashes` (internal-users.ts). Absent in protocol version 6. */
+  /** The verifier of each password in `passwordHashes` (internal-users.ts). */
   passwordVerifiers: v.optional(v.array(hex)),
   /** `retired`: the member has a group, but does not participate in it, because it has left or is not admitted (decisions/startup-admission.ts). */
   phase: v.picklist(['running', 'retired', 'stopping']),

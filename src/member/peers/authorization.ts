@@ -1,11 +1,10 @@
 /** Authorizes a request at the peer port: decides what its sender may get from this member. Pure. */
-import { versionRefusal } from '../../failover/protocol-version.js';
+import { UNNAMED_VERSION, versionRefusal } from '../../failover/protocol-version.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import type { Keyring } from '../model/keyring.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Report } from '../model/status-report.js';
 import type { PeerRequest } from './protocol.js';
-import { impliedRequestVersion } from './version-6.js';
 
 export interface AuthorizationFacts {
   /** Null before this member has a group. */
@@ -16,8 +15,6 @@ export interface AuthorizationFacts {
   /** The reports of this member and of its reachable peers. */
   readonly reports: readonly Pick<Report, 'name' | 'list'>[];
   readonly hasComponents: boolean;
-  /** The sender's own report has shown an unsupported version. */
-  readonly isRefusedRun: boolean;
   /** Whether the sender has presented an accepted group secret, and an accepted client password. */
   readonly hasSecret: boolean;
   readonly hasPassword: boolean;
@@ -40,7 +37,7 @@ export type Authorization = Grant | { readonly refusal: string };
 
 export function authorizeRequest(request: PeerRequest, facts: AuthorizationFacts): Authorization {
   const { keyring, hasSecret, hasComponents } = facts;
-  const unsupported = versionRefusal(request.protocol ?? impliedRequestVersion(request, facts.isRefusedRun));
+  const unsupported = versionRefusal(request.protocol ?? UNNAMED_VERSION);
   if (unsupported !== null)
     return { refusal: `OLDRELEASE ${request.sender?.name ?? 'this program'} ${unsupported}` };
   if (request.user !== undefined) return authorizeAclUser(request, facts);

@@ -22,7 +22,6 @@ import {
   type Topic,
 } from './protocol.js';
 import { MachineHeartbeat } from './machine-heartbeat.js';
-import { toVersion6, VERSION_6_ANSWER_FIELDS } from './version-6.js';
 
 const MAX_REQUEST_BYTES = 16 * 1024;
 /** A peer may send a few commands while a large update is on its way to it. A peer that sends more is not reading its replies. */
@@ -117,7 +116,6 @@ class PeerConnection implements ConnectionHandler {
   private flow: 'open' | 'unacknowledged' | 'behind' = 'open';
   private sent: { readonly report: Report; readonly reportText: string; readonly rest: string } | null = null;
   private isActive = true;
-  private isVersion6 = false;
   /** The witness that handles this connection's vote requests. Set when a server has logged in. */
   private voter: Witness | null = null;
 
@@ -215,7 +213,6 @@ class PeerConnection implements ConnectionHandler {
     this.topic = request.subscribes;
     this.subscription = subscription;
     this.flow = 'open';
-    this.isVersion6 = request.protocol === undefined;
     this.write(this.encode(response, request.hasReport === true));
     if (request.wantsPulse === true) this.heartbeat.add(this.connection);
     else this.heartbeat.remove(this.connection);
@@ -244,9 +241,7 @@ class PeerConnection implements ConnectionHandler {
     this.sent = { report, reportText, rest: withoutReport(response) };
     const isKnown = hasReport && reportText === sent?.reportText;
     const offset = isKnown ? (offsetIn(report) ?? 0) : null;
-    const message: WireResponse = this.isVersion6
-      ? { ...VERSION_6_ANSWER_FIELDS, ...response, report: offset ?? toVersion6(report) }
-      : { ...response, report: offset ?? report };
+    const message: WireResponse = { ...response, report: offset ?? report };
     const body = bytesFromText(JSON.stringify(message));
     return `$${body.length}\r\n${body}\r\n`;
   }

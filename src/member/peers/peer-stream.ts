@@ -283,8 +283,7 @@ export class PeerStream {
         rememberedGeneration,
       };
     }
-    if (response instanceof UnsupportedVersionError)
-      return { kind: 'old-release', reason: response.message, runId: response.runId };
+    if (response instanceof UnsupportedVersionError) return { kind: 'old-release', reason: response.message };
     const code = response instanceof ReplyError ? response.code : '';
     if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'authentication failed' };
     if (code === 'REMOVED') return { kind: 'removed', reason: response.message.replace(/^\w+ /, '') };

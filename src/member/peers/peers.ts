@@ -104,11 +104,6 @@ export class Peers {
     check();
   }
 
-  isRefusedRun({ name, stamp }: NonNullable<PeerRequest['sender']>): boolean {
-    const contact = this.streams.get(name)?.contact;
-    return contact?.kind === 'old-release' && contact.runId !== undefined && stamp.startsWith(contact.runId);
-  }
-
   onIncomingRequest({ name, stamp }: NonNullable<PeerRequest['sender']>): void {
     this.streams.get(name)?.onIncomingRequest(stamp);
   }

@@ -21,7 +21,7 @@ import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { count, hex, parseJson, type Shape, type Shaped } from '../../base/platform/json-schemas.js';
-import { PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-version.js';
+import { PROTOCOL_VERSION, UNNAMED_VERSION, versionRefusal } from '../../failover/protocol-version.js';
 import { LATENCY_BUCKETS_MS, type ProxyLatencyCounts } from '../../proxy/latencies.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { keyringShape } from '../model/keyring.js';
@@ -30,7 +30,6 @@ import { reportShape, serverIn, slotRangesShape, type Report } from '../model/st
 import { routingShape } from '../model/proxy-routing.js';
 import { listedChangeShape, sharedLedgerShape } from '../model/config-ledger-messages.js';
 import { sharedSlowLogShape } from '../model/slow-log.js';
-import { fromVersion6, impliedReportVersion, version6ReportShape } from './version-6.js';
 
 export const COMMAND = 'MEMBER';
 export const PING = 'PING';
@@ -71,7 +70,7 @@ const latenciesShape: Shape<ProxyLatencyCounts> = v.object({
 });
 
 export const requestShape = v.object({
-  /** Set by {@link commandOf}, and absent in version 6. The response has the receiver's version in its report. */
+  /** Set by {@link commandOf}. The response has the receiver's version in its report. */
   protocol: v.optional(count),
   /** Proves that the sender has the group's secret. Null before the sender has joined a group. */
   groupToken: v.nullable(hex),
@@ -124,7 +123,7 @@ export const requestShape = v.object({
 export type PeerRequest = Shaped<typeof requestShape>;
 
 export const responseShape = v.object({
-  report: v.union([count, reportShape, version6ReportShape]),
+  report: v.union([count, reportShape]),
   stamp: v.string(),
   routing: v.optional(routingShape),
   secret: v.nullable(hex),
@@ -167,7 +166,7 @@ export interface Pong {
   readonly nowMs: number;
   /** The server's replication offset; null while no server responds. */
   readonly offset: number | null;
-  /** The generation of the member's volume. Absent in protocol version 6. */
+  /** The generation of the member's volume. */
   readonly generation?: number;
 }
 
@@ -190,17 +189,14 @@ export function parsePong(reply: Reply): Pong | null {
 export class UnsupportedVersionError extends Error {
   override readonly name = 'UnsupportedVersionError';
 
-  constructor(
-    refusal: string,
-    readonly runId: string,
-  ) {
+  constructor(refusal: string) {
     super(`it ${refusal}`);
   }
 }
 
 /** The fields that identify the version of any release's response. */
 const versionShape = v.object({
-  report: v.object({ runId: hex, protocol: v.optional(count), memory: v.optional(v.unknown()) }),
+  report: v.object({ runId: hex, protocol: v.optional(count) }),
 });
 
 /** @param known the last report received on this connection, if any */
@@ -210,16 +206,15 @@ export function parseResponse(reply: Reply | undefined, known?: Report): PeerRes
   const response = parseJson(text, responseShape);
   const report = response && reportIn(response.report, known);
   const sender = report ?? parseJson(text, versionShape)?.report;
-  const refusal = sender && versionRefusal(sender.protocol ?? impliedReportVersion(sender));
-  if (sender && refusal) return new UnsupportedVersionError(refusal, sender.runId);
+  const refusal = sender && versionRefusal(sender.protocol ?? UNNAMED_VERSION);
+  if (refusal) return new UnsupportedVersionError(refusal);
   return response && report
     ? { ...response, report }
     : new ClientError('BAD_ANSWER', 'Its answer is not that of a member');
 }
 
 function reportIn(sent: WireResponse['report'], known: Report | undefined): Report | undefined {
-  if (typeof sent === 'number') return known && withOffset(known, sent);
-  return 'protocol' in sent ? sent : fromVersion6(sent);
+  return typeof sent === 'number' ? known && withOffset(known, sent) : sent;
 }
 
 export function queryMember(

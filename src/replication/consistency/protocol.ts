@@ -108,7 +108,7 @@ export function outcomeOf({ differing, unanswered }: Pick<Summary, 'differing' |
   return unanswered.length > 0 ? 'incomplete' : 'consistent';
 }
 
-/** The members that differed when they were last compared with a majority. Version 6 names only those of its last check. */
+/** The members that differed when they were last compared with a majority. A stored result of 0.6.0 names only those of its last check. */
 export function outvotedIn({ outvoted, differing, hasMajority }: Summary): readonly string[] {
   return outvoted ?? (hasMajority ? differing : []);
 }

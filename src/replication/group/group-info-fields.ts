@@ -74,8 +74,6 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_fsync_overdue', group.isFsyncOverdue);
   info.field('durable_disk_slow', group.isDiskSlow);
   if (isMaster) info.field('durable_survives_failure', group.survivesFailure);
-  // Only a proxy of version 6 reads this.
-  info.field('durable_keeps_messages', true);
   info.field('durable_priority', group.configuredPriority);
   info.field('durable_handicap', group.electionPenalty);
   info.field('durable_wait', wait?.reason ?? '');

@@ -101,8 +101,7 @@ const WAIT: HandshakeStep = { kind: 'wait' };
 /** Errors in reply to PING after which the handshake continues, because AUTH follows. */
 const TOLERATED_PING_ERRORS = ['-NOAUTH', '-NOPERM', '-ERR operation not permitted'];
 
-/** Only a master of version 6 reads `shared-marks`. */
-const CAPABILITIES = ['eof', 'psync2', ALL_DIALECTS_CAPABILITY, 'shared-marks'];
+const CAPABILITIES = ['eof', 'psync2', ALL_DIALECTS_CAPABILITY];
 /** Valkey sends fields that expire only to a replica that announces this version. It then passes CLUSTER SETSLOT on, too. */
 const VALKEY_VERSION = '9.0.0';
 const NO_VERSION_OPTION = '-ERR Unrecognized REPLCONF option: version';

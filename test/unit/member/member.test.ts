@@ -1,5 +1,6 @@
 /** Members of `vedette serve` in virtual time: their formation, the operator's mistakes, and single procedures. */
 import { describe, expect, test } from 'vitest';
+import { commandOf } from '../../../src/member/peers/protocol.js';
 import { ServedClient } from '../../simulator/serve/served-client.js';
 import { findLostWrite } from '../../simulator/serve/find-lost-write.js';
 import { DIRECTORY, PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
@@ -279,7 +280,7 @@ describe('a formed group', () => {
   test('answers a stranger on the port for members with an error', () => {
     const world = formed({ members: ['a'] });
     const request = { groupToken: null, passwordTokens: ['0'], wantsSecret: true, sender: null, order: null };
-    const requests = [['PING'], ['MEMBER', '{'], ['MEMBER', 'null'], ['MEMBER', JSON.stringify(request)]];
+    const requests = [['PING'], ['MEMBER', '{'], ['MEMBER', 'null'], commandOf(request)];
     expect(requests.map((args) => connect(world, 'a', 9379)(...args))).toEqual([
       'ERR',
       'ERR',

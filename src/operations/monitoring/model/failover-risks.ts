@@ -200,7 +200,7 @@ function lockedOutAt(winner: Server, master: Server): string[] {
   const lockedOut = [...usual].filter(([name, { needsPassword, passwordHashes }]) => {
     // Nobody can log in as this user at the master either.
     if (needsPassword && passwordHashes.length === 0) return false;
-    // Members define this unused user for version 6 alone, so the next release lacks it.
+    // Only members of protocol version 7 define this user, and nothing logs in as it.
     if (name === `${INTERNAL_USER_PREFIX}sentinel`) return false;
     const user = own.get(name);
     return (

@@ -338,10 +338,9 @@ it('the writes of a turn share one mark, from which the next master answers each
   expect(clients[0].call('GET n')).toBe('20');
 });
 
-it('a proxy of 0.5.0 or earlier is refused with the upgrade step, and the probes of 0.6.0 succeed', () => {
+it('a proxy of 0.6.0 or earlier is refused with the upgrade step', () => {
   const proxy = new SessionWorld().start('a', null).connect('a');
-  expect(proxy.send(['SESSION', 'VERSION', 2], ['SESSION', 'SHARES', 1])).toEqual(['OK', 'OK']);
-  for (const command of [['OPEN'], ['SHARE', 1, 'name']])
+  for (const command of [['OPEN'], ['VERSION', 2], ['SHARES', 1], ['SHARE', 1, 'name']])
     expect(JSON.stringify(proxy.call('SESSION', ...command))).toMatch(/OLDRELEASE .*one release at a time/);
 });
 

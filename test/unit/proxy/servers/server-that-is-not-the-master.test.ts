@@ -49,8 +49,8 @@ it('a proxy returns to the named master when the server that it has followed is 
 });
 
 it.each([
-  ['0.5.0', true],
-  ['0.6.0', false],
+  ['0.6.0', true],
+  ['0.7.0', false],
 ])('a proxy refuses a server of %s: %s', (release, isRefused) => {
   const group = new ProxiedGroup({ maxWaitMs: 500 });
   const { field } = Object.getOwnPropertyDescriptors(InfoWriter.prototype);
@@ -65,5 +65,5 @@ it.each([
   group.breakLinks();
   group.world.advance(1000);
   const reply = JSON.stringify(group.connect().call('INCR n'));
-  expect(reply).toMatch(isRefused ? /runs Vedette 0.5 or earlier.*one release at a time/ : /^1$/);
+  expect(reply).toMatch(isRefused ? /runs Vedette 0.6 or earlier.*one release at a time/ : /^1$/);
 });

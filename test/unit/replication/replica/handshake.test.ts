@@ -44,10 +44,7 @@ describe('a replica in the handshake', () => {
     const { sent, step } = converse(plain, UP_TO_PSYNC);
     expect(sent).toEqual([
       ['PING'],
-      [
-        'REPLCONF listening-port 6380',
-        'REPLCONF capa eof capa psync2 capa all-dialects capa shared-marks version 9.0.0',
-      ],
+      ['REPLCONF listening-port 6380', 'REPLCONF capa eof capa psync2 capa all-dialects version 9.0.0'],
       ['PSYNC ? -1'],
     ]);
     expect(step.kind).toBe('send');
@@ -60,7 +57,7 @@ describe('a replica in the handshake', () => {
       'AUTH replicator secret',
       'REPLCONF listening-port 6380',
       'REPLCONF ip-address 10.0.0.7',
-      'REPLCONF capa eof capa psync2 capa all-dialects capa shared-marks version 9.0.0',
+      'REPLCONF capa eof capa psync2 capa all-dialects version 9.0.0',
     ]);
     expect(converse({ ...plain, password: 'secret' }, ['+PONG']).sent[1][0]).toBe('AUTH secret');
   });

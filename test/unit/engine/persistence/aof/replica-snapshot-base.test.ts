@@ -30,7 +30,7 @@ test.each(['an empty', 'a filled'])('%s replica writes the dataset once, and res
   world.advance(2000);
   expect(replica.server.persistenceStatus.aofRewrites).toBe(0);
   const saved = kind === 'a filled' ? [expect.stringMatching(/^replaced-data-/)] : [];
-  expect(filesOf(replica, '.')).toEqual(['appendonlydir', ...saved]);
+  expect(filesOf(replica, '.')).toEqual(['appendonlydir', 'dump.rdb.replicated', ...saved]);
   expect(filesOf(replica, 'appendonlydir')).toEqual(
     ['2.base.rdb', '2.incr.aof', 'manifest', 'watermark'].map((name) => `appendonly.aof.${name}`),
   );
@@ -94,7 +94,7 @@ test('a replica that cannot move the snapshot writes a base of its own', () => {
   master.call('INCR', 'counter');
   world.advance(2000);
   expect(replica.logged("Can't make the snapshot of the master")).toHaveLength(1);
-  expect(filesOf(replica, '.')).toEqual(['appendonlydir']);
+  expect(filesOf(replica, '.')).toEqual(['appendonlydir', 'dump.rdb.replicated']);
   expect(restart().dataset()).toEqual(master.dataset());
 });
 
