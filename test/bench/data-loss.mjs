@@ -1,9 +1,10 @@
 /**
  * Shows what happens to acknowledged writes in the situations in which Redis loses data. Each one runs with real processes
  * and the same configuration files for Redis 8.8, for Vedette's sentinels with Redis's servers, and for Vedette alone.
+ * A further column has `data-loss-guards no`, because the simulator lets that stand for Redis.
  *
  *   npm run bench -- data-loss [--parts situations,race,time] [--trials 20] [--concurrency 6] [--write]
- *   npm run bench -- data-loss --parts situations --situations partition,old-snapshot --columns redis,mixed,vedette
+ *   npm run bench -- data-loss --parts situations --situations partition,old-snapshot --columns redis,unguarded,mixed,vedette
  *
  * `race` counts how often Vedette's sentinels replace a restarted Redis master before its replicas resynchronize.
  * `time` measures the failover after a kill, with and without `data-loss-guards`.
@@ -25,6 +26,12 @@ const REDIS = {
 };
 const COLUMNS = {
   redis: { title: 'Redis 8.8', servers: REDIS, sentinels: REDIS },
+  unguarded: {
+    title: 'Vedette without guards',
+    servers: 'vedette',
+    sentinels: 'vedette',
+    lines: ['data-loss-guards no'],
+  },
   mixed: { title: "Vedette's sentinels, Redis's servers", servers: REDIS, sentinels: 'vedette' },
   vedette: { title: 'Vedette', servers: 'vedette', sentinels: 'vedette' },
 };
