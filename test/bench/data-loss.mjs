@@ -3,14 +3,16 @@
  * and the same configuration files for Redis 8.8, for Vedette's sentinels with Redis's servers, and for Vedette alone.
  * A further column has `data-loss-guards no`, because the simulator lets that stand for Redis.
  *
- *   npm run bench -- data-loss [--parts situations,race,time] [--trials 20] [--concurrency 6] [--write]
+ *   npm run bench -- data-loss [--parts situations,race,time] [--trials 20] [--concurrency 6] [--logs DIRECTORY] [--write]
  *   npm run bench -- data-loss --parts situations --situations partition,old-snapshot --columns redis,unguarded,mixed,vedette
  *
  * `race` counts how often Vedette's sentinels replace a restarted Redis master before its replicas resynchronize.
  * `time` measures the failover after a kill, with and without `data-loss-guards`.
+ * `--logs` keeps the logs of each situation and column.
  * `--write` puts the tables of these parts into docs/reference/data-loss.md. Redis is that of `npm run fetch-oracles`.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { oracleProgramPath } from '../../scripts/oracles.mjs';
 import { takeCensus } from './data-loss/census.mjs';
 import { Deployment } from './data-loss/deployment.mjs';
@@ -39,7 +41,7 @@ const PARTS = { situations: situationsTable, race: raceTable, time: timeTable };
 
 const choices = { parts: PARTS, situations: SITUATIONS, columns: COLUMNS };
 const all = Object.fromEntries(Object.entries(choices).map(([option, each]) => [option, Object.keys(each)]));
-const options = readOptions({ ...all, trials: 20, concurrency: 6, write: false });
+const options = readOptions({ ...all, trials: 20, concurrency: 6, logs: '', write: false });
 for (const [option, names] of Object.entries(all))
   if (!options[option].every((name) => names.includes(name))) throw new Error(`--${option} takes ${names}`);
 if (options.write && ['situations', 'columns'].some((option) => options[option].length < all[option].length))
@@ -56,8 +58,10 @@ async function mapConcurrently(items, concurrency, trial) {
   return results;
 }
 
-function censusAfter(column, play) {
-  return using(new Deployment(column), async (deployment) => takeCensus(deployment, await play(deployment)));
+function censusAfter(column, play, logDirectory = null) {
+  return using(new Deployment(column, logDirectory), async (deployment) =>
+    takeCensus(deployment, await play(deployment)),
+  );
 }
 
 function markdown(headings, rows) {
@@ -83,7 +87,8 @@ async function situationsTable() {
   const texts = await mapConcurrently(cells, concurrency, async ({ situation, column }) => {
     const { play, hasSentinels = true } = SITUATIONS[situation];
     if (column === 'mixed' && !hasSentinels) return 'not applicable';
-    const text = describe(await censusAfter(COLUMNS[column], play));
+    const logDirectory = options.logs === '' ? null : join(options.logs, situation, column);
+    const text = describe(await censusAfter(COLUMNS[column], play, logDirectory));
     console.error(`${situation}, ${column}: ${text}`);
     return text;
   });

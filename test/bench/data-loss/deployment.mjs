@@ -3,7 +3,9 @@
  * deployment, and are the same for every engine, so they are not those of the test topologies.
  */
 import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MemberPool } from '../../../dist/apps/topologies/member-pool.js';
 import { waitUntil } from '../../../dist/apps/topologies/wait.js';
@@ -60,9 +62,13 @@ export class Deployment {
   #relays = [];
   #writeCount = 0;
 
-  /** @param column the engines of `servers` and `sentinels`, and further `lines` for all files */
-  constructor(column) {
+  /**
+   * @param column the engines of `servers` and `sentinels`, and further `lines` for all files
+   * @param logDirectory gets the logs at the end, unless it is null
+   */
+  constructor(column, logDirectory) {
     this.column = column;
+    this.logDirectory = logDirectory;
   }
 
   async startServer(lines = [], port = undefined) {
@@ -183,7 +189,17 @@ export class Deployment {
       cut();
       listener.close();
     }
-    await this.pool.close();
+    try {
+      if (this.logDirectory !== null) this.#keepLogs();
+    } finally {
+      await this.pool.close();
+    }
+  }
+
+  #keepLogs() {
+    mkdirSync(this.logDirectory, { recursive: true });
+    for (const member of this.pool.members)
+      writeFileSync(join(this.logDirectory, `${member.name}-${member.role}.log`), member.readLog());
   }
 
   async #set(connection) {
