@@ -69,13 +69,15 @@ function markdown(headings, rows) {
   return [line(headings), `|${'---|'.repeat(headings.length)}`, ...rows.map(line)].join('\n');
 }
 
-function describe({ inGroup, onReplica, inFile, destroyed, isWritable }) {
+function describe({ inGroup, onReplica, inFile, destroyed, isWritable, otherMasters, unsynchronized }) {
   return [
     inGroup > 0 && `${inGroup} in the group`,
     onReplica > 0 && `${onReplica} only on another server`,
     inFile > 0 && `${inFile} in a file`,
     destroyed > 0 && `**${destroyed} destroyed**`,
     !isWritable && 'no writable master',
+    isWritable && otherMasters > 0 && `**${otherMasters + 1} writable masters**`,
+    isWritable && unsynchronized > 0 && `${unsynchronized} of the replicas not synchronized`,
   ]
     .filter(Boolean)
     .join(', ');

@@ -4,15 +4,34 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { executablePath } from '../../../dist/apps/topologies/programs.js';
+import { ReplyError } from '../../../dist/client/reply.js';
 import { happens, KEY_PREFIX, until } from './deployment.mjs';
 
 const PROBE_MS = 3000;
+const PROBE = ['SET', '{b}probe', '1'];
+/** Snapshots, and the commands in `lost-writes-*.aof` and `rewound-writes-*.aof`. */
+const DATA_FILE = /^(?!temp).*\.(rdb|aof)$/;
 
-/** Sentinels close the connections of a server that they reconfigure, so the request may need a second attempt. */
-async function keysOf(server) {
-  let keys;
-  await until(async () => (keys = await server.call('KEYS', `${KEY_PREFIX}*`)));
-  return keys;
+/** Repeats a request that fails, because sentinels close the connections of a server that they reconfigure. */
+async function resultOf(request) {
+  let result;
+  await until(async () => (result = await request()));
+  return result;
+}
+
+const keysOf = (server) => resultOf(() => server.call('KEYS', `${KEY_PREFIX}*`));
+
+/** The state of a server that clients are not sent to. The master of another shard is `idle`. */
+async function stateOf(server) {
+  const link = await server.info('master_link_status', 'replication');
+  if (link !== undefined) return link === 'up' ? 'synchronized' : 'unsynchronized';
+  try {
+    await server.call(...PROBE);
+    return 'writable';
+  } catch (error) {
+    if (error instanceof ReplyError) return 'idle';
+    throw error;
+  }
 }
 
 async function keysInFile(pool, directory, name) {
@@ -35,14 +54,19 @@ export async function takeCensus({ acknowledged, servers, pool }, master) {
   const countFound = (keys) => keys.filter((key) => missing.delete(key)).length;
   const isUp = master.state === 'running';
   const inGroup = isUp ? countFound(await keysOf(master)) : 0;
-  const isWritable = isUp && (await happens(PROBE_MS, () => master.call('SET', '{b}probe', '1')));
+  const isWritable = isUp && (await happens(PROBE_MS, () => master.call(...PROBE)));
+  const others = servers.filter((server) => server !== master && server.state === 'running');
   let onReplica = 0;
-  for (const server of servers) if (server.state === 'running') onReplica += countFound(await keysOf(server));
+  for (const server of others) onReplica += countFound(await keysOf(server));
+  const states = await Promise.all(others.map((server) => resultOf(() => stateOf(server))));
+  const [otherMasters, unsynchronized] = ['writable', 'unsynchronized'].map(
+    (state) => states.filter((each) => each === state).length,
+  );
   await Promise.all(servers.map((server) => server.kill()));
   let inFile = 0;
   for (const { directory } of servers) {
-    for (const name of readdirSync(directory).filter((each) => /^(?!temp).*\.(rdb|aof)$/.test(each)))
+    for (const name of readdirSync(directory).filter((each) => DATA_FILE.test(each)))
       if (missing.size > 0) inFile += countFound(await keysInFile(pool, directory, name));
   }
-  return { inGroup, onReplica, inFile, destroyed: missing.size, isWritable };
+  return { inGroup, onReplica, inFile, destroyed: missing.size, isWritable, otherMasters, unsynchronized };
 }

@@ -77,6 +77,11 @@ export class Deployment {
     return server;
   }
 
+  /** Leaves servers out of the census, because they belong to another group than the writes. */
+  exclude(...servers) {
+    this.servers = this.servers.filter((server) => !servers.includes(server));
+  }
+
   /** Starts replicas of a master, which they reach at `port`, and waits until they are synchronized. */
   async startReplicas(master, count, lines = [], port = master.address.port) {
     const replicas = [];

@@ -112,6 +112,7 @@ export const SITUATIONS = {
       const [replica] = await deployment.startReplicas(unrelated, 1);
       if (await happens(CORRECTION_MS, async () => !(await isMaster(unrelated))))
         await settle(async () => master, [unrelated, replica]);
+      deployment.exclude(master);
       return unrelated;
     },
   },
