@@ -69,7 +69,16 @@ function markdown(headings, rows) {
   return [line(headings), `|${'---|'.repeat(headings.length)}`, ...rows.map(line)].join('\n');
 }
 
-function describe({ inGroup, onReplica, inFile, destroyed, isWritable, otherMasters, unsynchronized }) {
+function describe({
+  inGroup,
+  onReplica,
+  inFile,
+  destroyed,
+  isWritable,
+  otherMasters,
+  unsynchronized,
+  remarks,
+}) {
   return [
     inGroup > 0 && `${inGroup} in the group`,
     onReplica > 0 && `${onReplica} only on another server`,
@@ -78,6 +87,7 @@ function describe({ inGroup, onReplica, inFile, destroyed, isWritable, otherMast
     !isWritable && 'no writable master',
     isWritable && otherMasters > 0 && `**${otherMasters + 1} writable masters**`,
     isWritable && unsynchronized > 0 && `${unsynchronized} of the replicas not synchronized`,
+    ...remarks,
   ]
     .filter(Boolean)
     .join(', ');

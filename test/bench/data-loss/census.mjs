@@ -49,7 +49,7 @@ async function keysInFile(pool, directory, name) {
 }
 
 /** Counts each write once, at the first place that has it. `master` is the server that clients are sent to. */
-export async function takeCensus({ acknowledged, servers, pool }, master) {
+export async function takeCensus({ acknowledged, servers, pool, remarks }, master) {
   const missing = new Set(acknowledged);
   const countFound = (keys) => keys.filter((key) => missing.delete(key)).length;
   const isUp = master.state === 'running';
@@ -68,5 +68,14 @@ export async function takeCensus({ acknowledged, servers, pool }, master) {
     for (const name of readdirSync(directory).filter((each) => DATA_FILE.test(each)))
       if (missing.size > 0) inFile += countFound(await keysInFile(pool, directory, name));
   }
-  return { inGroup, onReplica, inFile, destroyed: missing.size, isWritable, otherMasters, unsynchronized };
+  return {
+    inGroup,
+    onReplica,
+    inFile,
+    destroyed: missing.size,
+    isWritable,
+    otherMasters,
+    unsynchronized,
+    remarks,
+  };
 }

@@ -19,7 +19,7 @@ export const NAME = 'mymaster';
 export const KEY_PREFIX = '{b}order:';
 const SETUP_LIMIT_MS = 90_000;
 const POLL_MS = 100;
-const WRITE_INTERVAL_MS = 5;
+export const WRITE_INTERVAL_MS = 5;
 
 /** Waits for a step of the setup. An exception counts as false. */
 export const until = (condition) =>
@@ -49,6 +49,16 @@ export const isLinked = async (server) => (await server.info('master_link_status
 export const isMaster = async (server) => (await server.info('role', 'replication')) === 'master';
 export const replicaOf = (port) => `replicaof ${HOST} ${port}`;
 
+/** The lines with which a sentinel monitors a master. */
+export const monitoring = (masterPort, settings = {}, name = NAME) => [
+  `sentinel monitor ${name} ${HOST} ${masterPort} 2`,
+  ...Object.entries(settings).map(([setting, value]) => `sentinel ${setting} ${name} ${value}`),
+];
+
+/** Waits until that many replicas have the writes of the master's shared connection. */
+export const untilReplicated = (master, replicas) =>
+  until(async () => (await master.call('WAIT', `${replicas}`, '1000')) >= replicas);
+
 export async function shutDown(server) {
   await Promise.all([once(server, 'exit'), unlessRefused(server.call('SHUTDOWN'))]);
 }
@@ -58,6 +68,10 @@ export class Deployment {
   servers = [];
   sentinels = [];
   acknowledged = [];
+  /** The value of each write. */
+  value = 'paid';
+  /** Results that the census cannot see, as texts for the cell. */
+  remarks = [];
   pool = new MemberPool(platform, SETUP_LIMIT_MS);
   #relays = [];
   #writeCount = 0;
@@ -71,8 +85,8 @@ export class Deployment {
     this.logDirectory = logDirectory;
   }
 
-  async startServer(lines = [], port = undefined) {
-    const server = await this.#start('server', this.column.servers, lines, port);
+  async startServer(lines = [], port = undefined, engine = this.column.servers) {
+    const server = await this.#start('server', engine, lines, port);
     this.servers.push(server);
     return server;
   }
@@ -93,15 +107,14 @@ export class Deployment {
   }
 
   /** Starts three sentinels, and waits until they know each other and the replicas. */
-  async startSentinels(masterPort, replicaCount, settings = {}) {
-    const lines = [
-      `sentinel monitor ${NAME} ${HOST} ${masterPort} 2`,
-      ...Object.entries(settings).map(([name, value]) => `sentinel ${name} ${NAME} ${value}`),
-    ];
+  async startSentinels(masterPort, replicaCount, settings = {}, furtherLines = []) {
+    const lines = [...monitoring(masterPort, settings), ...furtherLines];
     while (this.sentinels.length < 3)
       this.sentinels.push(await this.#start('sentinel', this.column.sentinels, lines));
     const knowsAll = async (sentinel) =>
-      (await sentinel.call('INFO', 'sentinel')).includes(`slaves=${replicaCount},sentinels=3`);
+      (await sentinel.call('INFO', 'sentinel'))
+        .match(/slaves=\d+,sentinels=\d+/g)
+        .every((counts) => counts === `slaves=${replicaCount},sentinels=3`);
     await until(() => every(this.sentinels, knowsAll));
   }
 
@@ -166,23 +179,42 @@ export class Deployment {
     return relay;
   }
 
+  /** Starts a stopped member with a new configuration file, as a template makes it. Its other files stay. */
+  async startFromTemplate(member, lines) {
+    writeFileSync(
+      member.configurationFile,
+      `${this.#configuration(member.address.port, lines).join('\n')}\n`,
+    );
+    await member.restart();
+  }
+
   /** The server that the first sentinel names. */
-  async namedMaster() {
-    const [, port] = await this.sentinels[0].call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME);
+  async namedMaster(name = NAME) {
+    const [, port] = await this.sentinels[0].call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name);
     return this.servers.findLast(({ address }) => address.port === Number(port));
   }
 
   /** Writes keys, and waits until that many replicas have them. */
   async write(master, count, replicas = 0) {
     await Promise.all(Array.from({ length: count }, () => this.#set(master)));
-    await until(async () => (await master.call('WAIT', `${replicas}`, '1000')) >= replicas);
+    await untilReplicated(master, replicas);
+  }
+
+  /** Sends one write, and returns whether it was acknowledged. */
+  tryWrite(server) {
+    return unlessRefused(this.#set(server), false);
+  }
+
+  /** Writes keys one by one, and repeats a write that fails, as an application does. */
+  async writeWithRetries(server, count) {
+    for (let written = 0; written < count; written++) await until(() => this.tryWrite(server));
   }
 
   /** Writes on one connection, as client libraries do, until the first error or until `isDone`. */
   async writeUntilRefused(server, isDone = () => false) {
     const connection = await server.openConnection(SETUP_LIMIT_MS);
     const endMs = performance.now() + SETUP_LIMIT_MS;
-    while (!isDone() && (await unlessRefused(this.#set(connection), false))) {
+    while (!isDone() && (await this.tryWrite(connection))) {
       if (performance.now() > endMs) throw new Error(`${server.name} never stops taking writes`);
       await sleep(WRITE_INTERVAL_MS);
     }
@@ -209,15 +241,25 @@ export class Deployment {
 
   async #set(connection) {
     const key = `${KEY_PREFIX}${this.#writeCount++}`;
-    await connection.call('SET', key, 'paid');
+    await connection.call('SET', key, this.value);
     this.acknowledged.push(key);
     return true;
   }
 
+  #configuration(port, lines) {
+    return [
+      `port ${port}`,
+      `bind ${HOST}`,
+      'dir .',
+      'logfile member.log',
+      ...lines,
+      ...(this.column.lines ?? []),
+    ];
+  }
+
   async #start(role, engine, lines, givenPort) {
     const port = givenPort ?? (await this.pool.freePort());
-    const configuration = [`port ${port}`, `bind ${HOST}`, 'dir .', 'logfile member.log', ...lines];
-    configuration.push(...(this.column.lines ?? []));
+    const configuration = this.#configuration(port, lines);
     return this.pool.start(engine, [], { role, address: { host: HOST, port }, configuration });
   }
 }

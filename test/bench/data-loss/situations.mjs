@@ -1,37 +1,22 @@
 /** The rows of the table. Each `play` sets up a deployment, causes its fault, and returns the final master. */
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { every, happens, isLinked, isMaster, NAME, shutDown, unlessRefused, until } from './deployment.mjs';
+import { happens, isLinked, isMaster, NAME, shutDown, unlessRefused, until } from './deployment.mjs';
+import { ROUTINES } from './routines.mjs';
+import {
+  CORRECTION_MS,
+  firstShardMaster,
+  settle,
+  settleGroup,
+  SETTLING_MS,
+  SHORT_TIMEOUTS,
+  untilReplaced,
+  WRITES,
+} from './steps.mjs';
 
-const WRITES = 1000;
-/** For the situations that wait for a failover. The others have Redis's default timeouts. */
-const SHORT_TIMEOUTS = { 'down-after-milliseconds': 3000, 'failover-timeout': 6000 };
-/** Redis's sentinels correct a role 8 s after an INFO reply, and they send INFO every 10 s. */
-const CORRECTION_MS = 25_000;
-const SETTLING_MS = 45_000;
 /** The permissions that Redis's documentation gives to sentinels. */
 const SENTINEL_ACL =
   'allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info +client|setname +client|kill +script|kill';
-
-/** Waits until these servers follow one master, and returns that. A group that stays divided is a result too. */
-async function settle(findMaster, servers) {
-  const replid = (server) => server.info('master_replid', 'replication');
-  await happens(SETTLING_MS, async () => {
-    const master = await findMaster();
-    const follows = async (server) =>
-      (await isLinked(server)) && (await replid(server)) === (await replid(master));
-    return every(servers, (server) => (server === master ? isMaster(server) : follows(server)));
-  });
-  return findMaster();
-}
-
-const settleGroup = (deployment) => settle(() => deployment.namedMaster(), deployment.servers);
-
-/** The owner of slot 0, according to a node of another shard. */
-async function firstShardMaster({ servers }, observer) {
-  const [, , [, port]] = (await observer.call('CLUSTER', 'SLOTS')).find(([first]) => first === 0);
-  return servers.find(({ address }) => address.port === port);
-}
 
 /** A supervisor restarts the crashed master immediately, at a random phase of the periodic work of the others. */
 export async function restartMaster(deployment, { hasSnapshot = false, lines = [] } = {}) {
@@ -53,13 +38,6 @@ async function failOverManually(deployment, options) {
   await Promise.all([writing, until(() => deployment.sentinels[0].call('SENTINEL', 'FAILOVER', NAME))]);
   await until(async () => (await deployment.namedMaster()) !== master);
   return settleGroup(deployment);
-}
-
-async function untilReplaced(deployment, master) {
-  await until(async () => {
-    const named = await deployment.namedMaster();
-    return named !== undefined && named !== master && isMaster(named);
-  });
 }
 
 export const SITUATIONS = {
@@ -205,4 +183,5 @@ export const SITUATIONS = {
       return firstShardMaster(deployment, observer);
     },
   },
+  ...ROUTINES,
 };
