@@ -10,6 +10,7 @@
  * `time` measures the failover after a kill, with and without `data-loss-guards`.
  * `--logs` keeps the logs of each situation and column.
  * `--write` puts the tables of these parts into docs/reference/data-loss.md. Redis is that of `npm run fetch-oracles`.
+ * The situation `small-volume` needs `unshare`, and a Linux that allows user namespaces.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
