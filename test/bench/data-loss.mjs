@@ -1,15 +1,19 @@
 /**
  * Shows what happens to acknowledged writes in the situations in which Redis loses data. Each one runs with real processes
  * and the same configuration files for Redis 8.8, for Vedette's sentinels with Redis's servers, and for Vedette alone.
+ * A further column has `data-loss-guards no`, because the simulator lets that stand for Redis.
  *
- *   npm run bench -- data-loss [--parts situations,race,time] [--trials 20] [--concurrency 6] [--write]
- *   npm run bench -- data-loss --parts situations --situations partition,old-snapshot --columns redis,mixed,vedette
+ *   npm run bench -- data-loss [--parts situations,race,time] [--trials 20] [--concurrency 6] [--logs DIRECTORY] [--write]
+ *   npm run bench -- data-loss --parts situations --situations partition,old-snapshot --columns redis,unguarded,mixed,vedette
  *
  * `race` counts how often Vedette's sentinels replace a restarted Redis master before its replicas resynchronize.
  * `time` measures the failover after a kill, with and without `data-loss-guards`.
+ * `--logs` keeps the logs of each situation and column.
  * `--write` puts the tables of these parts into docs/reference/data-loss.md. Redis is that of `npm run fetch-oracles`.
+ * The situation `small-volume` needs `unshare`, and a Linux that allows user namespaces.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { oracleProgramPath } from '../../scripts/oracles.ts';
 import { takeCensus } from './data-loss/census.mjs';
 import { Deployment } from './data-loss/deployment.mjs';
@@ -25,6 +29,12 @@ const REDIS = {
 };
 const COLUMNS = {
   redis: { title: 'Redis 8.8', servers: REDIS, sentinels: REDIS },
+  unguarded: {
+    title: 'Vedette without guards',
+    servers: 'vedette',
+    sentinels: 'vedette',
+    lines: ['data-loss-guards no'],
+  },
   mixed: { title: "Vedette's sentinels, Redis's servers", servers: REDIS, sentinels: 'vedette' },
   vedette: { title: 'Vedette', servers: 'vedette', sentinels: 'vedette' },
 };
@@ -32,7 +42,7 @@ const PARTS = { situations: situationsTable, race: raceTable, time: timeTable };
 
 const choices = { parts: PARTS, situations: SITUATIONS, columns: COLUMNS };
 const all = Object.fromEntries(Object.entries(choices).map(([option, each]) => [option, Object.keys(each)]));
-const options = readOptions({ ...all, trials: 20, concurrency: 6, write: false });
+const options = readOptions({ ...all, trials: 20, concurrency: 6, logs: '', write: false });
 for (const [option, names] of Object.entries(all))
   if (!options[option].every((name) => names.includes(name))) throw new Error(`--${option} takes ${names}`);
 if (options.write && ['situations', 'columns'].some((option) => options[option].length < all[option].length))
@@ -49,8 +59,10 @@ async function mapConcurrently(items, concurrency, trial) {
   return results;
 }
 
-function censusAfter(column, play) {
-  return using(new Deployment(column), async (deployment) => takeCensus(deployment, await play(deployment)));
+function censusAfter(column, play, logDirectory = null) {
+  return using(new Deployment(column, logDirectory), async (deployment) =>
+    takeCensus(deployment, await play(deployment)),
+  );
 }
 
 function markdown(headings, rows) {
@@ -58,13 +70,25 @@ function markdown(headings, rows) {
   return [line(headings), `|${'---|'.repeat(headings.length)}`, ...rows.map(line)].join('\n');
 }
 
-function describe({ inGroup, onReplica, inFile, destroyed, isWritable }) {
+function describe({
+  inGroup,
+  onReplica,
+  inFile,
+  destroyed,
+  isWritable,
+  otherMasters,
+  unsynchronized,
+  remarks,
+}) {
   return [
     inGroup > 0 && `${inGroup} in the group`,
     onReplica > 0 && `${onReplica} only on another server`,
     inFile > 0 && `${inFile} in a file`,
     destroyed > 0 && `**${destroyed} destroyed**`,
     !isWritable && 'no writable master',
+    isWritable && otherMasters > 0 && `**${otherMasters + 1} writable masters**`,
+    isWritable && unsynchronized > 0 && `${unsynchronized} of the replicas not synchronized`,
+    ...remarks,
   ]
     .filter(Boolean)
     .join(', ');
@@ -76,7 +100,8 @@ async function situationsTable() {
   const texts = await mapConcurrently(cells, concurrency, async ({ situation, column }) => {
     const { play, hasSentinels = true } = SITUATIONS[situation];
     if (column === 'mixed' && !hasSentinels) return 'not applicable';
-    const text = describe(await censusAfter(COLUMNS[column], play));
+    const logDirectory = options.logs === '' ? null : join(options.logs, situation, column);
+    const text = describe(await censusAfter(COLUMNS[column], play, logDirectory));
     console.error(`${situation}, ${column}: ${text}`);
     return text;
   });
