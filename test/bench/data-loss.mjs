@@ -8,7 +8,7 @@
  *
  * `race` counts how often Vedette's sentinels replace a restarted Redis master before its replicas resynchronize.
  * `time` measures the failover after a kill, with and without `data-loss-guards`.
- * `--logs` keeps the logs of each situation and column.
+ * `--logs` keeps the logs of each situation and column, and of each race.
  * `--write` puts the tables of these parts into docs/reference/data-loss.md. Redis is that of `npm run fetch-oracles`.
  * The situation `small-volume` needs `unshare`, and a Linux that allows user namespaces.
  */
@@ -59,7 +59,8 @@ async function mapConcurrently(items, concurrency, trial) {
   return results;
 }
 
-function censusAfter(column, play, logDirectory = null) {
+function censusAfter(column, play, trialName) {
+  const logDirectory = options.logs === '' ? null : join(options.logs, trialName);
   return using(new Deployment(column, logDirectory), async (deployment) =>
     takeCensus(deployment, await play(deployment)),
   );
@@ -100,8 +101,7 @@ async function situationsTable() {
   const texts = await mapConcurrently(cells, concurrency, async ({ situation, column }) => {
     const { play, hasSentinels = true } = SITUATIONS[situation];
     if (column === 'mixed' && !hasSentinels) return 'not applicable';
-    const logDirectory = options.logs === '' ? null : join(options.logs, situation, column);
-    const text = describe(await censusAfter(COLUMNS[column], play, logDirectory));
+    const text = describe(await censusAfter(COLUMNS[column], play, `${situation}/${column}`));
     console.error(`${situation}, ${column}: ${text}`);
     return text;
   });
@@ -117,8 +117,10 @@ async function raceTable() {
     const play = (deployment) => restartMaster(deployment, { lines: [`repl-diskless-sync-delay ${delay}`] });
     // The load of many trials would decide the race.
     const concurrency = Math.ceil(options.concurrency / 2);
-    const results = await mapConcurrently(Array.from({ length: options.trials }), concurrency, () =>
-      censusAfter(COLUMNS.mixed, play),
+    const results = await mapConcurrently(
+      Array.from({ length: options.trials }, (_, index) => index + 1),
+      concurrency,
+      (trial) => censusAfter(COLUMNS.mixed, play, `race/delay-${delay}-trial-${trial}`),
     );
     const wins = results.filter(({ onReplica, inFile, destroyed }) => onReplica + inFile + destroyed === 0);
     rows.push([delay === 5 ? '5, the default' : delay, `${wins.length} of ${options.trials}`]);
