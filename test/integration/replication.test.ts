@@ -170,7 +170,13 @@ describe.each(pairings)(
 );
 
 describe('the output for tools', () => {
-  const GUARD_FIELDS = ['data_loss_guards', 'empty_master', 'replica_dataset', 'repl_earlier_histories'];
+  const GUARD_FIELDS = [
+    'data_loss_guards',
+    'dataset_start',
+    'empty_master',
+    'replica_dataset',
+    'repl_earlier_histories',
+  ];
 
   /** Names of the fields of INFO replication, in order, without those that the guards add. */
   async function fieldNames(server: Member): Promise<string[]> {

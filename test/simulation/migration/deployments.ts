@@ -183,6 +183,13 @@ export class Deployments {
     this.world.advance(settleMs);
   }
 
+  /** Without the trace of their group, so that they serve at once, as the Redis that they stand for. */
+  startSources(names: readonly string[]): void {
+    for (const name of names)
+      this.world.member(name).host.disk.removeTree(`${this.snapshotPath(name)}.replicated`);
+    this.start(names, 1500);
+  }
+
   snapshotOf(name: string): string | null {
     return this.world.member(name).fileText(this.snapshotPath(name));
   }

@@ -388,7 +388,7 @@ class RandomMigration {
         deployments.replaceSnapshot(name, data === 'empty' ? null : this.oldSnapshots.get(master)!);
       this.returned = [];
     }
-    deployments.start(names, 1500);
+    deployments.startSources(names);
     if (data === 'diverged')
       for (const tag of TAGS) deployments.world.call(master, 'SET', `{${tag}}padding`, 'x'.repeat(20_000));
     this.noteLossOfSource();

@@ -28,7 +28,7 @@ export function migration(layout: Layout = 'servers') {
   const restartEmpty = (): void => {
     for (const name of ['s1', 's2']) world.kill(name);
     for (const name of ['s1', 's2']) world.member(name).host.disk.removeTree(`/${name}/dump.rdb`);
-    deployments.start(['s1', 's2'], 1500);
+    deployments.startSources(['s1', 's2']);
   };
   const overflowBacklog = (): void => {
     for (let count = 0; count < 8; count++) call('s1', `SET large ${'x'.repeat(30_000)}`);
