@@ -8,6 +8,7 @@ import { describe, expect, test } from 'vitest';
 import { formatVoterStatus, parseVoterStatus } from '../../src/failover/durable/voter-status.js';
 import { formatRecord, parseRecord } from '../../src/failover/durable/membership-record.js';
 import { formatState, parseState } from '../../src/failover/durable/persistent-state.js';
+import { MIN_PROTOCOL_VERSION } from '../../src/failover/protocol-version.js';
 import { groupIntroduction } from '../../src/replication/group/replconf-handlers.js';
 import { BareGroup } from '../support/bare-group.js';
 import { DrivenMachine } from '../support/driven-machine.js';
@@ -32,7 +33,7 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
     other,
   ].map(({ id }) => master.record!.members.find((member) => member.id === id)!);
 
-  const isRefused = /^0\.[12]\./.test(release);
+  const isRefused = Number(release.split('.')[1]) < MIN_PROTOCOL_VERSION;
 
   describe('each field is read, and written with the same value, in', () => {
     test('records', () => {
@@ -42,8 +43,12 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
     if (!isRefused)
       test('answers', () => {
         for (const text of Object.values(answers)) {
-          // No supported release reads `formerId`.
-          const { formerId: _formerId, ...fields } = JSON.parse(text) as { formerId?: unknown };
+          // No supported release reads `rules`, and each one sends its own version.
+          const {
+            rules: _rules,
+            protocol: _protocol,
+            ...fields
+          } = JSON.parse(text) as Record<string, unknown>;
           // These two fields are false if they are missing.
           expect({
             wasBehind: false,
@@ -112,8 +117,8 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
         formerIds: expect.arrayContaining([replicaAddress.id]),
         record: records.at(-1),
       });
-      // A replica has the id of its master only after the introductions. No supported release reads `formerId`.
-      expect([...Object.keys(introduction), 'masterId', 'formerId']).toEqual(
+      // A replica has the id of its master only after the introductions. No supported release reads `rules`.
+      expect([...Object.keys(introduction), 'masterId', 'rules']).toEqual(
         expect.arrayContaining(Object.keys(JSON.parse(answers.replica) as object)),
       );
       replica.send({ kind: 'master-introduced', master });

@@ -13,6 +13,7 @@ import {
   type StartedSentinelTopology,
   type TopologyMember,
 } from '#built/index.js';
+import { PROTOCOL_VERSION } from '#built/failover/protocol-version.js';
 
 export type Server = Pick<TopologyMember, 'call' | 'host' | 'port'>;
 
@@ -117,7 +118,7 @@ export async function recordDurableMessages(work: string): Promise<object> {
   const records = () => stream.match(/^\{"group".*\}(?=\r)/gm) ?? [];
   const lastRecord = () => JSON.parse(records().at(-1)!) as { version: number; away?: unknown[] };
   const answerOf = async (server: Server): Promise<string> =>
-    String(await server.call('REPLCONF', 'PREPARE', NO_TERM, 'RULES', '2'));
+    String(await server.call('REPLCONF', 'PREPARE', NO_TERM, 'PROTOCOL', String(PROTOCOL_VERSION)));
   try {
     await write(master, 'first');
     await until(async () => stream.includes('REDIS'));

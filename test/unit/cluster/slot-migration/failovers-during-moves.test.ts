@@ -1,6 +1,7 @@
 /** Moves of whole slots in durable shards, and the keys that a failover or a restart leaves at the source. */
 import { describe, expect, it } from 'vitest';
 import { formatTerm } from '../../../../src/failover/durable/term.js';
+import { PROTOCOL_VERSION } from '../../../../src/failover/protocol-version.js';
 import { memberId } from '../../../support/durable-world.js';
 import { ReshardingWorld, SLOT, TAG } from '../../../support/resharding.js';
 
@@ -68,7 +69,14 @@ describe('whole slots of a durable shard', () => {
     const { configEpoch } = myself;
     for (const name of ['r1-1', 'r1-2']) world.pause(name);
     world.cutFromReplicas(2);
-    world.call('m1', 'REPLCONF', 'PREPARE', formatTerm({ number: 9, owner: memberId(9) }), 'RULES', 2);
+    world.call(
+      'm1',
+      'REPLCONF',
+      'PREPARE',
+      formatTerm({ number: 9, owner: memberId(9) }),
+      'PROTOCOL',
+      PROTOCOL_VERSION,
+    );
     world.until(() => stateAt(world, 'm2') === 'failed');
     world.advance(2000);
     expect(myself.configEpoch).toBe(configEpoch);

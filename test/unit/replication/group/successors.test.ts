@@ -1,6 +1,7 @@
 /** What the servers of a durable group keep and tell, so that the right one can take over. */
 import { describe, expect, it } from 'vitest';
 import { formatTerm, NO_TERM } from '../../../../src/failover/durable/term.js';
+import { PROTOCOL_VERSION } from '../../../../src/failover/protocol-version.js';
 import { Group } from '../../../support/simulated-group.js';
 
 const ABC = ['a', 'b', 'c'];
@@ -8,7 +9,9 @@ const LOGGED = ['appendonly yes', 'appendfsync always'];
 
 /** The answer of a server to a candidate. */
 function answerAt(group: Group, name: string): unknown {
-  return JSON.parse(String(group.call(name, 'REPLCONF', 'PREPARE', formatTerm(NO_TERM), 'RULES', 2)));
+  return JSON.parse(
+    String(group.call(name, 'REPLCONF', 'PREPARE', formatTerm(NO_TERM), 'PROTOCOL', PROTOCOL_VERSION)),
+  );
 }
 
 /** Starts a server again where it reaches no other one. */
