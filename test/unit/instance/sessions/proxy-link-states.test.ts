@@ -17,6 +17,8 @@ it('a replica of a durable group gives no data on a link that is meant for the m
 
 it('a master whose log fails still tells the outcome of a session', () => {
   const world = new SessionWorld().start('a', null, 'appendonly yes');
+  // An empty master first listens for replicas.
+  expect(world.call('a', 'DBSIZE')).toBe(0);
   const link = world.connect('a');
   const token = link.open();
   world.virtualWorld.host('a').disk.faults.add({ operation: 'write', code: 'ENOSPC' });

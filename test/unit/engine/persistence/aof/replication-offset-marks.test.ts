@@ -1,6 +1,7 @@
 /** Servers that start from their append-only log and go on from the position to which its dataset belongs. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CommandReader } from '../../../../../src/engine/persistence/aof/command-reader.js';
+import { WINDOW_MS } from '../../../../../src/replication/dataset/restart-window.js';
 import { digestOfDataset } from '../../../../simulator/checkers/dataset-digest.js';
 import { SimulatedWorld } from '../../../../simulator/world/simulated-world.js';
 
@@ -271,8 +272,8 @@ describe('a master that starts from its log', () => {
     world.kill('master');
     world.call('replica', 'REPLICAOF', 'NO', 'ONE');
     world.restart('master');
-    world.advance(500);
-    world.call('master', 'INCR', 'counter');
+    world.advance(WINDOW_MS + 500);
+    expect(world.call('master', 'INCR', 'counter')).toBeTypeOf('number');
     world.call('master', 'REPLICAOF', world.address('replica'), PORT);
     settle();
     expect(syncs('replica')).toEqual({ full: 1, partial: 0 });
