@@ -27,20 +27,17 @@ const CHANGE = [
     'unit/apps',
     'embedding/ vedette/backup/point-in-time vedette/reshard/reshard vedette/verify/verify vedette/serve/local-identity',
   ),
-  ...within('unit/base', 'resp/request-decoder config/directives/same-effect-from-file-and-config-set'),
+  ...within('unit/base', 'resp/request-decoder'),
   ...within('unit/client', 'discovery cluster-discovery'),
   ...within('unit/data', 'value-types/ keyspace/slot-index keyspace/store/large-byte-value.compaction'),
   ...within('unit/engine', 'key-transfer/ scripting/large-scripts-and-values'),
-  ...within('unit/engine/commands', 'forms-of-values work-at-two-sizes'),
-  ...within(
-    'unit/engine/persistence',
-    'damaged-input aof/replication-offset-marks rdb/round-trip snapshot/snapshot-walk',
-  ),
+  ...within('unit/engine/commands', 'forms-of-values'),
+  ...within('unit/engine/persistence', 'damaged-input aof/replication-offset-marks'),
   ...within('unit/engine/server', 'memory/active-expiry memory/compaction injection-by-peers'),
-  ...within('unit/instance', 'large-messages-in-reused-buffers large-values-in-shared-buffers'),
+  ...within('unit/instance', 'large-messages-in-reused-buffers'),
   ...within(
     'unit/operations/monitoring',
-    'one-finding-per-cause load/workload-reader',
+    'load/workload-reader',
     'model/findings/clock-skew model/findings/low-disk-space',
   ),
 ];
@@ -52,7 +49,17 @@ export const PARTS = {
   mutations: ['simulation/mutations/'],
   // Seeds with each pair of faults, the check that nothing keeps growing, and further cases for the verdicts and the advice of
   // `vedette status`.
-  seeds: within('simulation', 'seeds/pairs/ verdict-seeds advice-seeds volume-seeds growth'),
+  seeds: within(
+    'simulation',
+    'seeds/pairs/ verdict-seeds advice-seeds volume-seeds growth',
+    'verdict advice operator',
+  ),
+  // Property tests over all commands, all directives, and large or damaged snapshots.
+  properties: within(
+    'unit',
+    'engine/commands/work-at-two-sizes base/config/directives/same-effect-from-file-and-config-set',
+    'engine/persistence/rdb/round-trip engine/persistence/snapshot/snapshot-walk instance/large-values-in-shared-buffers',
+  ),
   // The gate's comparisons, also with Redis 7.0 and Valkey 9.1.
   // These are the files of `change` that repeat their tests for each oracle.
   oracles: [],
@@ -62,6 +69,7 @@ export const PARTS = {
   upgrades: ['upgrade/'],
   // Further faults and mistakes at whole members in virtual time, and what `vedette status` says about them.
   members: [
+    ...within('simulation', 'serve verdict-served'),
     ...within(
       'unit/member',
       'failing-fsyncs slow-disks slow-loads distant-members harmful-clients client-waiting-times',
@@ -69,10 +77,15 @@ export const PARTS = {
       'sharded-faults lost-shards independent-shards servers-outside-the-layout',
       'members-with-outdated-directories data-differing-from-majority internal-and-application-traffic',
       'liveness/busy-servers decisions/memory-capacity access/cost-of-many-users',
+      'sharded-members repair/repair-controller admission/admission-controller',
+      'liveness/master-machine-monitor fitness/master-fitness-controller',
+      'controllers/cluster-controller controllers/shard-layout-controller',
+      'access/users-and-settings access/secret-rotation-controller',
       'sentinel-port/external-replicas sentinel-port/clients-of-former-master',
     ),
     ...within(
       'unit/operations/monitoring',
+      'one-finding-per-cause',
       'findings-name-the-true-cause two-causes waiting-group model/predicted-next-failure model/advice/safe-advice',
     ),
   ],

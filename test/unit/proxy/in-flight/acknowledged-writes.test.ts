@@ -1,5 +1,6 @@
 /** A client whose acknowledged writes may be gone is disconnected, and no other. Without sessions the proxy has only what stock servers tell. */
 import { describe, expect, it } from 'vitest';
+import { WINDOW_MS } from '../../../../src/replication/dataset/restart-window.js';
 import { ProxiedCluster } from '../../../support/proxied-cluster.js';
 import { MASTER, ProxiedGroup, REPLICA } from '../../../support/proxied-group.js';
 
@@ -59,7 +60,7 @@ describe.each([
     expect([writer.call('GET k'), reader.call('GET k')]).toEqual(['1', '1']);
     world.kill(REPLICA);
     world.restart(REPLICA);
-    world.advance(5000);
+    world.advance(WINDOW_MS + 1000);
     expect([writer.isClosed, reader.call('GET k')]).toEqual([true, null]);
   });
 

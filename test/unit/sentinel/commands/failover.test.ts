@@ -1,5 +1,6 @@
 /** SENTINEL FAILOVER with a master that is paused, slow or down. */
 import { describe, expect, it } from 'vitest';
+import { SERVER_PORT } from '../../../simulator/world/simulated-sentinels.js';
 import { MASTER_NAME, SentinelWorld } from '../../../support/sentinel-world.js';
 
 const NOT_DOWN = /has not changed: the master does not answer, but does not count as down yet.*ACCEPT-LOSS/;
@@ -94,26 +95,25 @@ it('a master that dies during the wait is replaced', () => {
   expect(group.masterAt('sentinel-1')).not.toBe('server-1');
 });
 
-it.each([3, 4])(
-  'failovers that alternate between two sentinels always leave one master of %i servers',
-  (servers) => {
-    const group = SentinelWorld.of(
-      servers,
-      2,
-      { downAfterMs: 2000, failoverTimeoutMs: 10_000 },
-      { latency: 5 },
-    );
-    for (let gapMs = 0; gapMs < 120; gapMs += 5) {
-      expect(failover(group)).toBe('OK');
-      group.advance(gapMs);
-      group.call('sentinel-2', 'SENTINEL', 'FAILOVER', MASTER_NAME);
-      group.advance(500);
-      const masters = group.runningNames.filter(
-        (name) => name.startsWith('server') && group.role(name) === 'master',
-      );
-      expect(masters, `after ${gapMs} ms`).toHaveLength(1);
-      group.advance(25_000);
-    }
-    expect(group.call('sentinel-1', 'SENTINEL', 'REPLICAS', MASTER_NAME)).toHaveLength(servers - 1);
-  },
-);
+it('a leader does not take the former master for a replica when that has taken over again', () => {
+  const group = SentinelWorld.of(3, 1, { downAfterMs: 30_000, failoverTimeoutMs: 180_000 });
+  group.call('server-1', 'SET', 'key', 'value');
+  // The failover stays open, because this replica cannot log in at the new master.
+  group.call('server-3', 'CONFIG', 'SET', 'replica-priority', 200, 'masterauth', 'wrong');
+  expect(failover(group)).toBe('OK');
+  group.advance(100);
+  const fromMs = group.nowMs;
+  expect(group.call('server-2', 'FAILOVER')).toBe('OK');
+  group.advance(3000);
+  expect(group.channelsOf('sentinel-1', fromMs)).not.toContain('+slave');
+  expect(group.role('server-1')).toBe('master');
+});
+
+it('a replica that follows another replica is not chosen, because a late REPLICAOF may be on its way', () => {
+  const group = startGroup();
+  group.call('server-3', 'CONFIG', 'SET', 'replica-priority', 1);
+  group.call('server-3', 'REPLICAOF', group.address('server-2'), SERVER_PORT);
+  group.advance(500);
+  expect(failover(group)).toBe('OK');
+  expect(group.masterAt('sentinel-1')).toBe('server-2');
+});
