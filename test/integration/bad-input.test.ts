@@ -319,10 +319,10 @@ describe('wrong configuration', () => {
     });
 
   test.each([
-    ['port 7000\nnonsense yes\n', 2, 'nonsense yes', 'Bad directive or wrong number of arguments'],
+    ['port 7000\nnonsense yes\n', 2, 'nonsense ***', 'Bad directive or wrong number of arguments'],
     ['port 700000\n', 1, 'port 700000', 'argument must be between 0 and 65535 inclusive'],
     ['\n\nappendonly maybe\n', 3, 'appendonly maybe', "argument must be 'yes' or 'no'"],
-    ['dir "/tmp\n', 1, 'dir "/tmp', 'Unbalanced quotes in configuration line'],
+    ['dir "/tmp\n', 1, 'dir ***', 'Unbalanced quotes in configuration line'],
     ['dir /nowhere/at/all\n', 1, 'dir /nowhere/at/all', 'No such file or directory'],
     [
       'loglevel loud\n',
@@ -333,10 +333,10 @@ describe('wrong configuration', () => {
     [
       'user default on nonsense\n',
       1,
-      'user default on nonsense',
-      "Error in user declaration 'nonsense': Syntax error",
+      'user default ***',
+      "Error in user declaration '***': Syntax error (rule 2)",
     ],
-    ['rename-command NOTHING x\n', 1, 'rename-command NOTHING x', 'No such command in rename-command'],
+    ['rename-command NOTHING x\n', 1, 'rename-command NOTHING ***', 'No such command in rename-command'],
   ])('the configuration %j is refused with the line and the reason', async (text, line, shown, reason) => {
     const { code, output } = await run('vedette-server', [file('redis.conf', text)]);
     expect(code).toBe(1);
@@ -355,7 +355,7 @@ describe('wrong configuration', () => {
     const path = file('sentinel.conf', 'port 0\nsentinel monitor m 127.0.0.1 6379 none\n');
     const { code, output } = await run('vedette-sentinel', [path]);
     expect(code).toBe(1);
-    expect(output).toContain("at line 2\n>>> 'sentinel monitor m 127.0.0.1 6379 none'\n");
+    expect(output).toContain("at line 2\n>>> 'sentinel monitor ***'\n");
   });
 
   test('a sentinel without write permission for its file does not start', async () => {

@@ -54,7 +54,7 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', { timeout: 600_00
     const flags = ['--members', members.nameOf(1), '--dir', members.folderOf(1), '--config', main];
     const { status, output } = await members.run('serve', ...flags);
     expect(output).toContain(`${main}, line 2: Error in user declaration '+gte': Unknown command`);
-    expect(output).toContain(`${included}, line 1: Error in user declaration '#***'`);
+    expect(output).toContain(`${included}, line 1: Error in user declaration '***'`);
     expect(output).not.toMatch(/hidden|Listening/);
     expect([status, existsSync(members.folderOf(1))]).toEqual([1, false]);
     writeFileSync(main, valid);

@@ -192,10 +192,10 @@ describe('a start that is refused', () => {
 
   it('an invalid option of the command line is reported in the same way', async () => {
     expect((await run('vedette-server', ['--port', '6379', '6380'])).stderr).toBe(
-      fatal(2, 'port "6379" "6380"', 'wrong number of arguments'),
+      fatal(2, 'port ***', 'wrong number of arguments'),
     );
     expect((await run('vedette-server', ['--nonsense', '1'])).stderr).toBe(
-      fatal(2, 'nonsense "1"', 'Bad directive or wrong number of arguments'),
+      fatal(2, 'nonsense ***', 'Bad directive or wrong number of arguments'),
     );
     expect((await run('vedette-server', ['-'], 'hz x\n')).stderr).toBe(
       fatal(1, 'hz x', "argument couldn't be parsed into an integer"),

@@ -2,7 +2,8 @@
 
 import { textFromBytes } from '../resp/ascii.js';
 import { isUtf8 } from './config-file-decoding.js';
-import { lineWithoutPasswords, withoutPasswords } from './password-redaction.js';
+import { withoutPasswords } from './password-redaction.js';
+import { quotableLine } from './quotable-line.js';
 import { REDIS_VERSION } from './version.js';
 
 export interface ConfigLine {
@@ -35,7 +36,7 @@ export class ConfigFileError extends Error {
       const { includedFrom, lineNumber, text } = this.line;
       const location = includedFrom === null ? '' : ` of '${includedFrom}'`;
       report += `Reading the configuration file, at line ${lineNumber}${location}\n`;
-      report += `>>> '${lineWithoutPasswords(decodeForDisplay(text))}'\n`;
+      report += `>>> '${decodeForDisplay(quotableLine(text))}'\n`;
     }
     return `${report}${decodeForDisplay(this.reason)}\n`;
   }

@@ -6,7 +6,7 @@
  */
 import { loadConfig, type LoadedLines } from '../../base/config/config-file.js';
 import { ConfigFileError, ConfigFileUnreadable, type ConfigLine } from '../../base/config/errors.js';
-import { lineWithoutPasswords } from '../../base/config/password-redaction.js';
+import { quotableLine } from '../../base/config/quotable-line.js';
 import { ServerConfig } from '../../base/config/server-config.js';
 import { ClusterStartError } from '../../cluster/nodes-file/open-nodes-file.js';
 import { createLogger } from '../../base/log/logger.js';
@@ -81,9 +81,7 @@ function report(
   for (const configError of configErrors) {
     const { line, reason } = configError;
     const location = line === null ? name : `${fileOf(configError) || name}:${line.lineNumber}`;
-    errors.write(
-      `${location}: ${reason}\n${line === null ? '' : `    ${lineWithoutPasswords(line.text)}\n`}`,
-    );
+    errors.write(`${location}: ${reason}\n${line === null ? '' : `    ${quotableLine(line.text)}\n`}`);
   }
   if (configErrors.length === 0) machine.logs.standardOutput().write(`${name}: OK\n`);
   else errors.write(`${configErrors.length} ${configErrors.length === 1 ? 'mistake' : 'mistakes'}\n`);

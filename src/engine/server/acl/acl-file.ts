@@ -7,6 +7,7 @@
  * writes lines that Redis reads in the same way.
  */
 import { NOT_UTF8, isUtf8 } from '../../../base/config/config-file-decoding.js';
+import { quotableRule } from '../../../base/config/password-redaction.js';
 import { NO_ROLES } from '../../../base/config/unsupported-directives.js';
 import { splitArgs } from '../../../base/resp/ascii.js';
 import { BytesMap } from '../../../base/resp/bytes-map.js';
@@ -96,7 +97,8 @@ function readArgs(args: readonly string[], location: string, context: RuleContex
   for (const rule of joined.rules) {
     const problem = user.apply(withMatchingQuotes(rule), context);
     if (problem === null) continue;
-    const offender = problem === 'unknown-command' ? `Error in applying operation '${rule}': ` : '';
+    const offender =
+      problem === 'unknown-command' ? `Error in applying operation '${quotableRule(rule)}': ` : '';
     errors += `${location}: ${offender}${ruleProblemText(problem)}. `;
   }
   return { user, errors };

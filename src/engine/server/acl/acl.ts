@@ -7,7 +7,7 @@
  */
 import { modeForReplacing } from '../../../base/platform/file-modes.js';
 import { ConfigFileError, type ConfigLine } from '../../../base/config/errors.js';
-import { rulesWithoutPasswords } from '../../../base/config/password-redaction.js';
+import { quotableRule } from '../../../base/config/password-redaction.js';
 import { textOfFile } from '../../../base/config/config-file-decoding.js';
 import { textOfReplacedFile } from '../../../base/platform/in-place-file-replacement.js';
 import { BytesMap, BytesSet } from '../../../base/resp/bytes-map.js';
@@ -306,25 +306,21 @@ export class Acl {
     for (const line of lines) {
       const [, name = '', ...args] = line.args;
       const refuse = (offender: string, text: string): never => {
-        throw new ConfigFileError(
-          `Error in user declaration '${rulesWithoutPasswords(offender)}': ${text}`,
-          line,
-        );
+        throw new ConfigFileError(`Error in user declaration '${offender}': ${text}`, line);
       };
-      if (hasBlanks(name)) {
-        refuse(name, `${ruleProblemText('blank-in-name')}; every rule is a word of its own`);
-      }
+      if (hasBlanks(name))
+        refuse('***', `${ruleProblemText('blank-in-name')}; every rule is a word of its own`);
       const earlier = seen.get(name);
       if (earlier === line.includedFrom) refuse(name, ruleProblemText('duplicate-user'));
       // CONFIG REWRITE writes all users into the main file. There they replace the users of an included file.
       if (earlier === null) continue;
       seen.set(name, line.includedFrom);
       const joined = joinSelectors(args);
-      if (joined.kind === 'unmatched') return refuse(joined.opening, 'Unmatched parenthesis');
+      if (joined.kind === 'unmatched') return refuse('(', 'Unmatched parenthesis');
       const user = User.create(name, context);
-      for (const rule of joined.rules) {
+      for (const [index, rule] of joined.rules.entries()) {
         const problem = user.apply(rule, context);
-        if (problem !== null) refuse(rule, ruleProblemText(problem));
+        if (problem !== null) refuse(quotableRule(rule), `${ruleProblemText(problem)} (rule ${index + 1})`);
       }
       if (name === DEFAULT_USER) this.defaultUser.copyFrom(user);
       else this.users.set(name, user);

@@ -232,10 +232,10 @@ describe('include', () => {
 
 describe('errors in redis.conf', () => {
   it('an error shows the line as typed, in UTF-8 or an old encoding', () => {
-    const line = 'requirepas “größe”';
+    const line = 'maxmemory “größe”';
     expect(errorOf(line).report()).toContain(`>>> '${line}'\n`);
-    const source = { standardInput: 'requirepas gr\xf6\xdfe' };
-    expect(errorOf('', source).report()).toContain(">>> 'requirepas größe'\n");
+    const source = { standardInput: 'maxmemory gr\xf6\xdfe' };
+    expect(errorOf('', source).report()).toContain(">>> 'maxmemory größe'\n");
   });
 
   it('an error names UTF-16 as the cause', () => {
@@ -313,7 +313,7 @@ describe('errors in redis.conf', () => {
 
   it('the lines of standard input and options continue the numbers of the file', () => {
     const error = errorOf('hz 10\nhz 10', { options: 'port "6379" "6380"' });
-    expect(error.report()).toContain('at line 3\n>>> \'port "6379" "6380"\'\nwrong number of arguments\n');
+    expect(error.report()).toContain("at line 3\n>>> 'port ***'\nwrong number of arguments\n");
   });
 
   it('settings that contradict each other are refused', () => {

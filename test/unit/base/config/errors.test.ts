@@ -4,16 +4,26 @@ import { DIRECTIVES } from '../../../../src/base/config/directives/index.js';
 import { ConfigFileError, ConfigFileUnreadable } from '../../../../src/base/config/errors.js';
 
 test.each([
+  ['maxmemory lots', 'maxmemory lots'],
+  ['daemonize', 'daemonize'],
   ['replicaof "redis://:hidden@a"', 'replicaof "redis://***@a"'],
-  ['port "7000" "-a" "hidden"', 'port "7000" "-a" ***'],
-  ['user app on >hidden words +nonsense', 'user app on >***'],
-  ['user "app" "on" "#hidden" "+nonsense"', 'user "app" "on" "#***'],
-  ['user app ~tag:#1 +nonsense', 'user app ~tag:#1 +nonsense'],
+  ['replicaof host 6379 hidden', 'replicaof ***'],
+  ['port "7000" "-a" "hidden"', 'port ***'],
+  ['port 7000 requirepass hidden', 'port ***'],
+  ['user app on hidden +nonsense', 'user app ***'],
+  ['user "app" "on" "#hidden"', 'user "app" ***'],
+  ['user app>hidden on', 'user ***'],
   ['requirepass "hidden', 'requirepass ***'],
+  ['requirepas hidden', 'requirepas ***'],
+  ['requirepass=hidden', 'requirepass ***'],
+  ['requirepass:hidden', '***'],
+  ['hidden', '***'],
+  ['h1dden==', '***'],
   ['primaryauth hidden words', 'primaryauth ***'],
-  ['sentinel auth-pass unknown hidden', 'sentinel auth-pass ***'],
+  ['rename-command CONFIG hidden', 'rename-command CONFIG ***'],
+  ['loadmodule search.so key hidden', 'loadmodule ***'],
+  ['sentinel auth-pas mymaster hidden', 'sentinel auth-pas ***'],
   ['sentinel "sentinel-pass" "hidden" "words"', 'sentinel "sentinel-pass" ***'],
-  ['sentinel auth-pass-file mymaster /missing', 'sentinel auth-pass-file mymaster /missing'],
 ])('the line %s is shown as %s', (text, shown) => {
   expect(new ConfigFileError('wrong', { text, lineNumber: 1, includedFrom: null }).report()).toContain(
     `>>> '${shown}'`,
@@ -24,7 +34,7 @@ test('the value of no secret directive is shown', () => {
   const names = Object.entries(DIRECTIVES).flatMap(([name, { sensitive }]) => (sensitive ? name : []));
   const reportOf = (name: string): string =>
     new ConfigFileError('wrong', { text: `${name} hidden`, lineNumber: 1, includedFrom: null }).report();
-  expect(names.filter((name) => reportOf(name).includes('hidden'))).toEqual(['masteruser']);
+  expect(names.filter((name) => reportOf(name).includes('hidden'))).toEqual([]);
 });
 
 test('a URL in the place of a file is shown without its login', () => {

@@ -333,11 +333,11 @@ describe('user lines of the configuration', () => {
       [line('a'), line('a')],
       "Error in user declaration 'a': Duplicate user found. A user can only be defined once in config files",
     ],
-    [[line('a', '<secret')], "Error in user declaration '<***': The password you are trying to remove"],
+    [[line('a', '<secret')], "Error in user declaration '***': The password you are trying to remove"],
     [[line('a', '+nosuch')], "Error in user declaration '+nosuch': Unknown command or category name in ACL"],
     [
       [line('default on >secret ~* &* +@all')],
-      "Error in user declaration 'default on >***': Usernames can't contain spaces or null characters; every rule is a word of its own",
+      "Error in user declaration '***': Usernames can't contain spaces or null characters; every rule is a word of its own",
     ],
   ])('stop the start when they are invalid', (lines, reason) => {
     const load = (): void => server.server.acl.loadAtStart(lines);
