@@ -8,7 +8,13 @@ import { splitArgs } from './ascii.js';
 import { allocateBytes, NO_BYTES, writeLatin1 } from './buffer-operations.js';
 import { CommandWriter } from './command-writer.js';
 import { integerIn } from './in-buffer-numbers.js';
-import { MAX_ARGUMENTS, type Request } from './request.js';
+import type { Request } from './request.js';
+import {
+  MAX_ARGUMENTS,
+  MAX_ARGUMENTS_UNAUTHENTICATED,
+  MAX_BULK_UNAUTHENTICATED_BYTES,
+  MAX_INLINE_BYTES,
+} from './request-limits.js';
 import { sliceBytes } from './bytes-to-string.js';
 import { MAX_BUFFER_BYTES, MAX_STRING_BYTES, STRING_TOO_LONG } from './string-limits.js';
 import { SharedBuffer, UNSHARED_BUFFERS } from './shared-buffer.js';
@@ -29,14 +35,11 @@ export const enum Decoded {
 }
 
 const MAX_NAME_BYTES = 32;
-const INLINE_LIMIT_BYTES = 64 * 1024;
 /**
  * The maximum size of the inline command buffer that is retained. A line of short arguments grows to more than three times its size, and an
  * idle client must not hold that.
  */
 const MAX_KEPT_INLINE_BYTES = 4096;
-const MAX_ARGUMENTS_UNAUTHENTICATED = 10;
-const MAX_BULK_UNAUTHENTICATED_BYTES = 16384;
 /** The maximum that one read adds. */
 const CHUNK_BYTES = 64 * 1024;
 /** The first limit for the buffer of a large command, so that an announced length takes no memory before its bytes arrive. */
@@ -304,7 +307,7 @@ export class RequestDecoder {
       this.errorText = TLS_ON_PLAIN_PORT;
       return Decoded.Error;
     }
-    const end = this.find(LF, position, Math.min(this.end, position + INLINE_LIMIT_BYTES + 1));
+    const end = this.find(LF, position, Math.min(this.end, position + MAX_INLINE_BYTES + 1));
     if (end < 0) return this.awaitLine(position, 'too big inline request');
     const stop = end > position && buffer[end - 1] === CR ? end - 1 : end;
     const args = splitArgs(sliceBytes(buffer, position, stop - position));
@@ -401,7 +404,7 @@ export class RequestDecoder {
   }
 
   private awaitLine(start: number, reason: string): Decoded {
-    return this.end - start > INLINE_LIMIT_BYTES ? this.fail(reason) : Decoded.Incomplete;
+    return this.end - start > MAX_INLINE_BYTES ? this.fail(reason) : Decoded.Incomplete;
   }
 
   /** The position of the CR that ends a line, if the byte after it has arrived too; otherwise -1. */

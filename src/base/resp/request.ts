@@ -9,6 +9,7 @@ import { doubleIn, integerIn, MAX_INTEGER_LENGTH } from './in-buffer-numbers.js'
 import { parseInt64 } from './numbers.js';
 import { payloadIn, type Payload } from './pubsub-payload.js';
 import { sliceBytes } from './bytes-to-string.js';
+import { MAX_ARGUMENTS } from './request-limits.js';
 import { MAX_STRING_BYTES } from './string-limits.js';
 import type { SharedBuffer } from './shared-buffer.js';
 
@@ -21,8 +22,6 @@ const UPPER_A = 65;
 const UPPER_Z = 90;
 /** A line end as a little-endian word. */
 const CRLF = 0x0a0d;
-/** Redis allows 2^31 - 1 arguments, but an array of more than about 10^8 elements makes V8 abort the process. */
-export const MAX_ARGUMENTS = 32 * 1024 * 1024;
 /** An array of positions for more arguments than this is not reused for the next command. */
 const MAX_KEPT_ARGUMENTS = 1024;
 /** One argument for each bit of a positive V8 small integer. */

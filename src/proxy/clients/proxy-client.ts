@@ -149,8 +149,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     const { queue, upstream, context } = this;
     const limitBytes = context.settings.maxClientBytes;
     if (queue.hasSettled && queue.isEmpty) queue.dropPartial();
-    if (queue.neededBytes > context.knobs.proxyGuaranteedBytes && queue.isEmpty)
-      upstream.usableLink?.checkLogin();
+    if (queue.needsLogin) upstream.usableLink?.checkLogin();
     if (queue.neededBytes <= limitBytes && !this.isOverLimit) return queue.entryBytes > MAX_ENTRY_BYTES;
     if (queue.isEmpty && queue.hasSettled) return false;
     if (upstream.hasNoServer) {

@@ -79,15 +79,13 @@ export class Router {
   advance(): void {
     const { queue, routing, pushes } = this;
     const { dispatcher } = routing;
-    const { proxyGuaranteedBytes } = routing.context.knobs;
     pushes.advance();
     if (routing.isClosed) return;
     for (dispatcher.pump(); !this.hasJob && dispatcher.isFlowing && !routing.isClosed; dispatcher.pump()) {
       const number = queue.sent;
       if (pushes.needsRepair && dispatcher.isIdle)
         this.start(NO_COMMAND, [], Kind.Other, (job) => pushes.repair(job, NO_REPLY));
-      else if (queue.isEmpty && queue.neededBytes > proxyGuaranteedBytes && this.mayLackLogin)
-        this.checkLogin();
+      else if (queue.needsLogin && this.mayLackLogin) this.checkLogin();
       else if (number === queue.tail) return this.transactions.replyQueued();
       else if (pushes.needsRepair || !(this.routePlain(number) || this.route(number))) return;
     }

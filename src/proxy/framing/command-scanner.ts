@@ -5,14 +5,18 @@
  * refuses, with Redis's texts. Limits that depend on the server's settings are left to the server.
  */
 import { splitArgs } from '../../base/resp/ascii.js';
+import {
+  MAX_ARGUMENTS,
+  MAX_ARGUMENTS_UNAUTHENTICATED,
+  MAX_BULK_UNAUTHENTICATED_BYTES,
+  MAX_INLINE_BYTES,
+} from '../../base/resp/request-limits.js';
 import { Kind } from '../commands/kinds.js';
 import { kindOfName, MAX_NAME_BYTES } from '../commands/command-table.js';
 import { endOfLine, INCOMPLETE, INVALID, Scanner } from './scanner.js';
 
 const ASTERISK = 42;
 const DOLLAR = 36;
-const INLINE_LIMIT_BYTES = 64 * 1024;
-const MAX_ARGUMENTS = 2 ** 31 - 1;
 /** The first byte of a TLS connection. */
 const TLS_HANDSHAKE = 0x16;
 
@@ -21,6 +25,12 @@ export class CommandScanner extends Scanner {
   kind = Kind.Empty;
   private missingArguments = 0;
   private isAtName = false;
+  private exceededLimit: string | null = null;
+
+  /** Why a server would refuse the incomplete command at once from a client that has to log in; null if it would wait for the rest. */
+  get problemWithoutLogin(): string | null {
+    return this.missingArguments > 0 || this.missingBytes > 0 ? this.exceededLimit : null;
+  }
 
   scan(bytes: Buffer, from: number, end: number): number {
     let at = from;
@@ -37,6 +47,8 @@ export class CommandScanner extends Scanner {
     if (next === INCOMPLETE) return this.stopAt(at);
     if (next === INVALID || this.number > MAX_ARGUMENTS) return this.fail('invalid multibulk length');
     this.missingArguments = Math.max(0, this.number);
+    this.exceededLimit =
+      this.number > MAX_ARGUMENTS_UNAUTHENTICATED ? 'unauthenticated multibulk length' : null;
     this.kind = Kind.Empty;
     this.isAtName = true;
     return next;
@@ -49,6 +61,7 @@ export class CommandScanner extends Scanner {
     if (start === INCOMPLETE) return this.stopAt(at);
     const length = this.number;
     if (start === INVALID || length < 0) return this.fail('invalid bulk length');
+    if (length > MAX_BULK_UNAUTHENTICATED_BYTES) this.exceededLimit ??= 'unauthenticated bulk length';
     if (this.isAtName) {
       if (length <= MAX_NAME_BYTES && start + length > end) return this.stopAt(at);
       this.kind = kindOfName(bytes, start, length);
@@ -60,9 +73,9 @@ export class CommandScanner extends Scanner {
 
   private inline(bytes: Buffer, at: number, end: number): number {
     if (bytes[at] === TLS_HANDSHAKE) return this.fail('the client uses TLS, and this port does not');
-    const next = endOfLine(bytes, at, end);
+    const next = endOfLine(bytes, at, Math.min(end, at + MAX_INLINE_BYTES + 1));
     if (next === INCOMPLETE) {
-      return end - at > INLINE_LIMIT_BYTES ? this.fail('too big inline request') : this.stopAt(at);
+      return end - at > MAX_INLINE_BYTES ? this.fail('too big inline request') : this.stopAt(at);
     }
     const line = bytes.latin1Slice(at, next);
     // Redis never finds the end of a line with a null byte.

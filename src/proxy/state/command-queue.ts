@@ -213,9 +213,14 @@ export class CommandQueue {
     this.sendBytes(this.keptPosition + this.bytes.length, output);
   }
 
-  /** A server refuses a large command at its start if the client has to log in. The reply to a PING shows that. */
+  /** Whether the only command is incomplete, and a server would refuse it already if the client has to log in. */
+  get needsLogin(): boolean {
+    return this.isEmpty && this.scanner.problemWithoutLogin !== null;
+  }
+
+  /** The reply to a PING shows whether the client has to log in. */
   refuseWithoutLogin(pingReply: Buffer): void {
-    if (errorTextOf(pingReply).startsWith('NOAUTH')) this.protocolError ??= 'unauthenticated bulk length';
+    if (errorTextOf(pingReply).startsWith('NOAUTH')) this.protocolError ??= this.scanner.problemWithoutLogin;
   }
 
   /** Drops what has arrived of the last command. It must be the only one, and be settled. */

@@ -6,7 +6,8 @@
  */
 import { allocateBytes, NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { CommandWriter } from '../../../base/resp/command-writer.js';
-import { MAX_ARGUMENTS, Request } from '../../../base/resp/request.js';
+import { Request } from '../../../base/resp/request.js';
+import { MAX_ARGUMENTS } from '../../../base/resp/request-limits.js';
 import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
 
