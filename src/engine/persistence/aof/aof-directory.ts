@@ -189,7 +189,7 @@ export class AofDirectory {
   }
 
   private publish(file: TemporaryFile, manifest: Manifest, done: Done): void {
-    file.handle.sync((syncError) => {
+    const rename: Done = (syncError) => {
       let problem: Error | null = syncError;
       try {
         if (problem === null) file.replace(this.manifestPath);
@@ -201,7 +201,14 @@ export class AofDirectory {
       this.current = manifest;
       this.changes[0].onRenamed?.();
       this.disk.syncDirectory(this.path, done);
-    });
+    };
+    // A new increment's name is synced first, because a power failure may keep the rename and lose an earlier change of the directory.
+    const namesNewFile = manifest.increments.some(({ name }) =>
+      this.current.increments.every((known) => known.name !== name),
+    );
+    file.handle.sync((error) =>
+      error === null && namesNewFile ? this.disk.syncDirectory(this.path, rename) : rename(error),
+    );
   }
 
   /** Removes the journal and the markers of failed fsyncs. The files that the manifest names must be complete and durable without them. */

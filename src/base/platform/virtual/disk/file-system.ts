@@ -10,6 +10,7 @@ import type { FileIdentity, FileStatus, OpenMode } from '../../platform.js';
 import { drawMs, type Duration } from '../duration.js';
 import type { SeededRandom } from '../seeded-random.js';
 import { systemError } from '../system-error.js';
+import { DirectoryEntries } from './directory-entries.js';
 import { DiskFaults, type DiskOperation } from './disk-faults.js';
 import { FileContent } from './file-content.js';
 import { nameOf, parentOf } from './paths.js';
@@ -23,9 +24,8 @@ export interface VirtualFile {
 
 interface Directory {
   readonly id: string;
-  /** The visible and the durable files by name. Subdirectories are not included. */
-  readonly files: Map<string, VirtualFile>;
-  durableFiles: Map<string, VirtualFile>;
+  /** Subdirectories are not included. */
+  readonly entries: DirectoryEntries<VirtualFile>;
 }
 
 export interface FileSystemOptions {
@@ -35,8 +35,8 @@ export interface FileSystemOptions {
 
 export interface CrashOptions {
   /**
-   * Whether a random part of the unsynced data survives: some of the appended bytes, and either the new or the old
-   * names of an unsynced directory.
+   * Whether a random part of the unsynced data survives: some of the appended bytes, and any subset of the
+   * changes of names in an unsynced directory.
    */
   readonly torn?: boolean;
   /** Limits the data loss to this directory and those below it, because the disk serves several machines. */
@@ -82,23 +82,21 @@ export class FileSystem {
   /** Records a reboot of the machine, which starts with a new page cache. */
   recordBoot(): void {
     this.boots++;
-    for (const { files } of this.directories.values())
-      for (const { content } of files.values()) content.dropCache();
+    for (const { entries } of this.directories.values())
+      for (const { content } of entries.files.values()) content.dropCache();
   }
 
   /** A power failure, by the rules at the top of this file. Open files must not be used afterwards. */
   crash(options: CrashOptions = {}): void {
     const { torn = false, within } = options;
     this.boots++;
-    for (const [path, directory] of this.directories) {
+    for (const [path, { entries }] of this.directories) {
       if (within !== undefined && path !== within && !path.startsWith(`${within}/`)) continue;
-      const namesSurvive = torn && this.random.chance(0.5);
-      const survivors = namesSurvive ? new Map(directory.files) : directory.durableFiles;
-      const contents = new Set([...directory.files.values(), ...survivors.values()]);
-      for (const file of contents) file.content.crash(torn, this.random);
-      directory.files.clear();
-      for (const [name, file] of survivors) directory.files.set(name, file);
-      directory.durableFiles = new Map(survivors);
+      const visible = [...entries.files.values()];
+      const firstSurvives = torn && this.random.chance(0.5);
+      entries.crash((index) => (index === 0 ? firstSurvives : torn && this.random.chance(0.5)));
+      for (const file of new Set([...visible, ...entries.files.values()]))
+        file.content.crash(torn, this.random);
     }
   }
 
@@ -107,8 +105,8 @@ export class FileSystem {
    * process runs. Files and directories keep their identities.
    */
   snapshot(): () => void {
-    const saved = [...this.directories].map(([path, { id, durableFiles }]) => {
-      const files = [...durableFiles].map(([name, file]) => ({
+    const saved = [...this.directories].map(([path, { id, entries }]) => {
+      const files = [...entries.durableFiles].map(([name, file]) => ({
         name,
         file,
         bytes: file.content.durableBytes(),
@@ -126,7 +124,7 @@ export class FileSystem {
           content.sync();
           restored.set(name, { id: file.id, content, mode: file.mode });
         }
-        this.directories.set(path, { id, files: restored, durableFiles: new Map(restored) });
+        this.directories.set(path, { id, entries: new DirectoryEntries(restored) });
       }
     };
   }
@@ -138,7 +136,7 @@ export class FileSystem {
 
   /** For tests: the content that a file would have after a power failure now, or null if it would not exist. */
   durableText(path: string): string | null {
-    const file = this.directories.get(parentOf(path))?.durableFiles.get(nameOf(path));
+    const file = this.directories.get(parentOf(path))?.entries.durableFiles.get(nameOf(path));
     return file?.content.durableBytes().latin1Slice() ?? null;
   }
 
@@ -149,7 +147,7 @@ export class FileSystem {
     file.content.truncate(0);
     file.content.writeAt(0, Buffer.from(text, 'latin1'));
     file.content.sync();
-    this.directory(parentOf(path), 'open').durableFiles.set(nameOf(path), file);
+    this.directory(parentOf(path), 'open').entries.syncName(nameOf(path));
   }
 
   /** For tests: sets the mode. A file without write permission cannot be opened for writing. */
@@ -216,20 +214,21 @@ export class FileSystem {
     this.faults.check('rename', from);
     if (this.directories.has(to)) throw systemError('EISDIR', 'rename', to);
     const file = this.existing(from, 'rename');
-    this.directory(parentOf(to), 'rename').files.set(nameOf(to), file);
-    if (from !== to) this.directory(parentOf(from), 'rename').files.delete(nameOf(from));
+    const [source, target] = [from, to].map((path) => this.directory(parentOf(path), 'rename').entries);
+    if (source === target) return target.change([nameOf(from), null], [nameOf(to), file]);
+    target.change([nameOf(to), file]);
+    source.change([nameOf(from), null]);
   }
 
   unlink(path: string): void {
     this.faults.check('unlink', path);
     this.existing(path, 'unlink');
-    this.directory(parentOf(path), 'unlink').files.delete(nameOf(path));
+    this.directory(parentOf(path), 'unlink').entries.change([nameOf(path), null]);
   }
 
   syncDirectory(path: string): void {
     this.faults.check('sync', path);
-    const directory = this.directory(path, 'open');
-    directory.durableFiles = new Map(directory.files);
+    this.directory(path, 'open').entries.sync();
   }
 
   makeDirectory(path: string): void {
@@ -249,7 +248,7 @@ export class FileSystem {
   }
 
   list(path: string): string[] {
-    const names = [...this.directory(path, 'scandir').files.keys()];
+    const names = [...this.directory(path, 'scandir').entries.files.keys()];
     for (const other of this.directories.keys()) {
       if (other !== '/' && parentOf(other) === path) names.push(nameOf(other));
     }
@@ -296,13 +295,13 @@ export class FileSystem {
   private unusedBytes(): number {
     if (this.capacityBytes === Infinity) return Infinity;
     let usedBytes = 0;
-    for (const { files } of this.directories.values())
-      for (const { content } of files.values()) usedBytes += content.sizeBytes;
+    for (const { entries } of this.directories.values())
+      for (const { content } of entries.files.values()) usedBytes += content.sizeBytes;
     return Math.max(0, this.capacityBytes - usedBytes);
   }
 
   private newDirectory(): Directory {
-    return { id: this.newId(), files: new Map(), durableFiles: new Map() };
+    return { id: this.newId(), entries: new DirectoryEntries() };
   }
 
   private newId(): string {
@@ -314,12 +313,12 @@ export class FileSystem {
     if (existing !== null) return existing;
     if (this.directories.has(path)) throw systemError('EISDIR', 'open', path);
     const file: VirtualFile = { id: this.newId(), content: new FileContent(), mode };
-    this.directory(parentOf(path), 'open').files.set(nameOf(path), file);
+    this.directory(parentOf(path), 'open').entries.change([nameOf(path), file]);
     return file;
   }
 
   private find(path: string): VirtualFile | null {
-    return this.directories.get(parentOf(path))?.files.get(nameOf(path)) ?? null;
+    return this.directories.get(parentOf(path))?.entries.files.get(nameOf(path)) ?? null;
   }
 
   private existing(path: string, syscall: string): VirtualFile {

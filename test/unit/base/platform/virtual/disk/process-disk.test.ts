@@ -152,6 +152,20 @@ describe('after a power failure', () => {
     }
     expect(outcomes).toEqual(new Set(['old', 'new']));
   });
+
+  test('a torn crash keeps any subset of the new names, but a rename stays atomic and in order', () => {
+    const outcomes = new Set<string>();
+    for (let seed = 0; seed < 100; seed++) {
+      const { host } = fixture({ seed }).process;
+      host.disk.put('/a/1', 'text');
+      host.disk.open('/a/other', 'create');
+      host.disk.rename('/a/1', '/a/2');
+      host.disk.rename('/a/2', '/a/3');
+      host.powerLoss({ torn: true });
+      outcomes.add(host.disk.list('/a').join());
+    }
+    expect(outcomes).toEqual(new Set(['1', '2', '3', '1,other', '2,other', '3,other']));
+  });
 });
 
 test('a killed process leaves all written data, and its pending operations are not applied', () => {
