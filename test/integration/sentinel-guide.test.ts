@@ -61,7 +61,7 @@ class Group {
     for (let index = 0; index < 3; index++) {
       const port = await freePort();
       const sample = readFileSync(join(ROOT, 'conf/sentinel.conf'), 'utf8')
-        .replace('port 26379', `port ${port}\nbind 127.0.0.1`)
+        .replace('port 26379', `port ${port}`)
         .replace('127.0.0.1 6379 2', `${host} ${master.address.port} 2`)
         .split('\n')
         .filter((line) => engine === 'vedette' || !line.includes('forget-after-milliseconds'));

@@ -55,8 +55,8 @@ describe('conf/redis.conf', () => {
 describe('conf/sentinel.conf', () => {
   const text = sample('sentinel.conf');
 
-  it("conf/sentinel.conf sets the server's directives to a sentinel's defaults", () => {
-    expect(load(text, 'sentinel').get(['*'])).toEqual(load('', 'sentinel').get(['*']));
+  it("conf/sentinel.conf sets the server's directives to a sentinel's defaults, but listens only on loopback", () => {
+    expect(load(text, 'sentinel').get(['*'])).toEqual(load('bind 127.0.0.1 -::1', 'sentinel').get(['*']));
   });
 
   it('the examples in conf/sentinel.conf are valid', () => {
