@@ -372,6 +372,7 @@ export interface Disk {
   publishFileSync(temporaryPath: string, path: string): void;
   /** Writes in place, without durability. For pid files. */
   writeFileSync(path: string, bytes: Buffer): void;
+  /** A new file gets the mode of a log. */
   appendFileSync(path: string, bytes: Buffer): void;
   unlinkSync(path: string): void;
   renameSync(from: string, to: string): void;

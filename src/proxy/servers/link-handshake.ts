@@ -6,7 +6,7 @@ import type { Connection } from '../../base/platform/platform.js';
 import { encodeCommands } from '../../base/resp/command-writer.js';
 import type { ProxyContext } from '../context.js';
 
-/** The kernel probes a silent link after two seconds, and gives it up ten seconds later. That also keeps it known to firewalls. */
+/** The kernel probes a silent link after this time, and gives it up after twice as long. That also keeps it known to firewalls. */
 export const KEEP_ALIVE_SECONDS = 6;
 const MAX_RESPONSE_BYTES = 4096;
 const OK = '+OK';

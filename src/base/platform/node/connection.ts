@@ -19,6 +19,8 @@ import { socketName } from './socket-path.js';
 import { turnEnds } from './end-of-turn.js';
 import { mayGather, unwrittenOf } from './writev-limits.js';
 
+const KEEPALIVE_PROBES = 3;
+
 /** Other runtimes imitate Node's handles, and their descriptors need not be those of the system. */
 export const HAS_SYSTEM_DESCRIPTORS =
   process.versions.bun === undefined && process.versions.deno === undefined;
@@ -273,7 +275,9 @@ export class NodeConnection implements Connection {
   }
 
   setKeepAlive(seconds: number): void {
-    this.socket.setKeepAlive(seconds > 0, silenceBeforeProbes(seconds) * 1000);
+    // As in Redis, so that only an outage of `seconds` closes an idle connection. Node before 26.4 sends ten probes in ten seconds instead.
+    const intervalMs = 1000 * Math.max(1, Math.floor(seconds / KEEPALIVE_PROBES));
+    this.socket.setKeepAlive(seconds > 0, seconds * 1000, intervalMs, KEEPALIVE_PROBES);
   }
 
   end(graceMs = 0): void {
@@ -313,19 +317,6 @@ export class NodeConnection implements Connection {
     this.awaitingDrain = false;
     this.handler.onDrain();
   }
-}
-
-/** Node always makes the system send ten probes, one second apart. */
-const PROBING_SECONDS = 10;
-
-/**
- * The seconds of silence before the first probe. Redis sends the first probe after `seconds` and two more, each a third
- * of that later. Probing takes ten seconds in Node. If that is longer than in Redis, it begins earlier, so that a lost
- * peer is noticed at the same time.
- */
-export function silenceBeforeProbes(seconds: number): number {
-  const untilClosed = seconds + 3 * Math.max(1, Math.floor(seconds / 3));
-  return Math.min(seconds, Math.max(1, untilClosed - PROBING_SECONDS));
 }
 
 /** Adds the reason to an AggregateError without a text, which comes from a host with several addresses, such as `localhost`. */

@@ -42,6 +42,7 @@ import { bytesInPlace } from '../file-replacement-content.js';
 import { PRIVATE_FILE_MODE } from '../backup-storage.js';
 import { isSystemError } from '../system-errors.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../temporary-paths.js';
+import { LOG_FILE_MODE } from './log-sinks.js';
 import { NodeFileHandle } from './file-handle.js';
 import { fileIdentity } from './file-identity.js';
 import { lockFile } from './directory-lock.js';
@@ -57,7 +58,7 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, string>> = {
   append: 'a',
   update: 'r+',
 };
-/** For pid files, logs and reports. */
+/** For pid files and reports. */
 const PUBLIC_FILE_MODE = 0o644;
 const NOTHING = Buffer.alloc(0);
 
@@ -163,7 +164,7 @@ export class NodeDisk implements Disk {
   }
 
   appendFileSync(path: string, bytes: Buffer): void {
-    appendFileSync(path, bytes, { mode: PUBLIC_FILE_MODE });
+    appendFileSync(path, bytes, { mode: LOG_FILE_MODE });
   }
 
   unlinkSync(path: string): void {

@@ -36,17 +36,17 @@ function reportsCreationTimes(): boolean {
   return status === null || status.birthtimeNs !== status.ctimeNs;
 }
 
-/** The mount id is useless for this, because each new container has a different one. */
+/** Null where a new mount cannot be seen. The mount id is useless for this, because each new container has a different one. */
 function cacheIdOf({ dev }: BigIntStats): string | null {
   const boot = textOf('/proc/sys/kernel/random/boot_id');
   if (boot === null) return null;
   const [major, minor] = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xffffff00n)];
   const device = orNull(() => realpathSync(`/sys/dev/block/${major}:${minor}`));
-  if (device === null) return `${boot}:${dev}`;
+  if (device === null) return null;
   const mounts = FILE_SYSTEMS.flatMap(
     (name) => orNull(() => statSync(`/sys/fs/${name}/${basename(device)}`).ino) ?? [],
   );
-  return [boot, dev, textOf(`${device}/diskseq`), ...mounts].join(':');
+  return mounts.length === 0 ? null : [boot, dev, textOf(`${device}/diskseq`), ...mounts].join(':');
 }
 
 function textOf(path: string): string | null {

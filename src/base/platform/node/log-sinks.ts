@@ -8,6 +8,8 @@ import { appendFileSync, writeSync } from 'node:fs';
 import type { LogSink, LogSinks } from '../platform.js';
 import { blockingSleep } from './blocking-sleep.js';
 
+/** Not for other users, because a log can name keys. A collector can read it through the group. */
+export const LOG_FILE_MODE = 0o640;
 const STDOUT = 1;
 const STDERR = 2;
 /** The maximum time that a full pipe may block the server per line. */
@@ -39,7 +41,7 @@ class FileSink implements LogSink {
 
   write(line: string): void {
     try {
-      appendFileSync(this.path, line, 'latin1');
+      appendFileSync(this.path, line, { encoding: 'latin1', mode: LOG_FILE_MODE });
     } catch {
       // Dropped, see the top of this file.
     }

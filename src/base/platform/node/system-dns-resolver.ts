@@ -57,7 +57,7 @@ export class SystemDnsResolver {
         },
       });
     } catch {
-      // Node's permission model or a limit of the system forbids the process. The caller looks the name up without it.
+      // A limit of the system forbids the process. The caller looks the name up without it.
       this.pauseStarts();
       return null;
     }

@@ -17,7 +17,7 @@ import { createNodePlatform } from '../../../../../src/base/platform/node/index.
 import type { FileHandle, OpenMode } from '../../../../../src/base/platform/platform.js';
 import { needs } from '../../../../support/programs.js';
 
-const { disk } = createNodePlatform();
+const { disk, logs } = createNodePlatform();
 
 let directory: string;
 
@@ -241,4 +241,12 @@ describe('files by path', () => {
 test('a path through a file has no status', () => {
   writeFileSync(join(directory, 'plain'), '');
   expect(disk.statusSync(join(directory, 'plain', 'below'))).toBeNull();
+});
+
+test('other users cannot read a new log file', () => {
+  needs('posix');
+  const [checked, written] = ['checked.log', 'written.log'].map((name) => join(directory, name));
+  disk.appendFileSync(checked, Buffer.alloc(0));
+  logs.file(written).write('line\n');
+  expect([checked, written].map((path) => statSync(path).mode & 0o037)).toEqual([0, 0]);
 });

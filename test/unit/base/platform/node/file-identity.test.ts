@@ -1,5 +1,5 @@
 /** A real file or folder is told from its copies. */
-import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -26,6 +26,14 @@ test('a folder keeps its identity over writes and a rename, and its copy has ano
 });
 
 // Other systems do not tell the boot.
-test.skipIf(process.platform !== 'linux')('on Linux the cache is that of this boot', () => {
-  expect(disk.identitySync(root)!.cacheId).toMatch(/^[0-9a-f-]{36}:/);
-});
+test.skipIf(process.platform !== 'linux')(
+  'on Linux the cache is that of this boot, or unknown where a new mount cannot be seen',
+  () => {
+    const [ext4, xfs, f2fs] = [0xef53, 0x58465342, 0xf2f52010];
+    const showsMounts = [ext4, xfs, f2fs].includes(statfsSync(root).type);
+    expect(disk.identitySync(root)!.cacheId).toEqual(
+      showsMounts ? expect.stringMatching(/^[0-9a-f-]{36}:/) : null,
+    );
+    expect(disk.identitySync('/dev/shm')!.cacheId).toBeNull();
+  },
+);

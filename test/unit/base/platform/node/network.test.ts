@@ -1,11 +1,10 @@
 /** The Node network against real sockets on 127.0.0.1 and in a temporary directory. */
 import dns from 'node:dns';
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { connect as netConnect, createServer } from 'node:net';
+import { connect as netConnect, createServer, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { silenceBeforeProbes } from '../../../../../src/base/platform/node/connection.js';
 import { createNodePlatform } from '../../../../../src/base/platform/node/index.js';
 import type { Address, Listener, ListenOptions } from '../../../../../src/base/platform/platform.js';
 import { needs } from '../../../../support/programs.js';
@@ -455,14 +454,12 @@ describe('resolving', () => {
   });
 });
 
-test.each([
-  [300, 300],
-  [12, 12],
-  [10, 9],
-  [9, 8],
-  [6, 2],
-  [5, 1],
-  [1, 1],
-])('for a first probe after %i s of silence, Node is told %i s', (seconds, expected) => {
-  expect(silenceBeforeProbes(seconds)).toBe(expected);
+test('keepalive sends three probes, a third of its time apart, as in Redis', async () => {
+  const setKeepAlive = vi.spyOn(Socket.prototype, 'setKeepAlive');
+  const { address } = await listen({ host: '127.0.0.1', port: 0 });
+  const { connection } = connect(address);
+  connection!.setKeepAlive(300);
+  expect(setKeepAlive).toHaveBeenLastCalledWith(true, 300_000, 100_000, 3);
+  setKeepAlive.mockRestore();
+  connection!.destroy();
 });

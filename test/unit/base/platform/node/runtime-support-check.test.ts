@@ -1,4 +1,5 @@
 /** Servers only run on Node. On other runtimes an error is reported at once, because clients would otherwise wait for ever. */
+import { spawnSync } from 'node:child_process';
 import { afterEach, expect, it, vi } from 'vitest';
 import { startServer } from '../../../../../src/index.js';
 import { whyNoServers } from '../../../../../src/base/platform/node/runtime-support-check.js';
@@ -32,4 +33,12 @@ it('Deno only runs servers within a program', async () => {
   expect(whyNoServers()).toBe("Deno 2.9.6 is not supported: Vedette's servers need Node.js");
   await expect(startServer({ processes: true })).rejects.toMatchObject({ code: 'NOT_SUPPORTED' });
   await (await startServer()).stop();
+});
+
+it('the permission model runs no server process, because that could not save', () => {
+  const flags = ['--permission', '--allow-fs-read=*', '--allow-fs-write=*', '--allow-net'];
+  const { status, stderr } = spawnSync(process.execPath, [...flags, 'bin/vedette-server', '--port', '0'], {
+    encoding: 'utf8',
+  });
+  expect([status, stderr]).toEqual([1, expect.stringContaining('forbids fsync')]);
 });
