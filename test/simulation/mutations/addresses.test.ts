@@ -80,7 +80,8 @@ testMutations([
   {
     name: 'a cluster replica follows the master of another shard at the address of its own',
     apply: trustAddresses,
-    plan: renumbered(true),
+    // The guards would refuse that master too, and so hide the mutation.
+    plan: (seed) => ({ ...renumbered(true)(seed), unguarded: 'all' }),
     timings: 6,
     rules: ['own-master'],
   },

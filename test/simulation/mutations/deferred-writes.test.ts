@@ -65,7 +65,7 @@ testMutations([
           },
       ),
     plan: busy(replicasRestart, ['auto-aof-rewrite-min-size 4kb']),
-    timings: 3,
+    timings: 20,
     rules: RULES,
   },
   {

@@ -95,13 +95,16 @@ testMutations([
             );
           },
       ),
-    plan: (seed) =>
-      replicationScenario(seed, [
+    // With the guards the restarted master would accept no write before the replica is back.
+    plan: (seed) => ({
+      ...replicationScenario(seed, [
         command(1000, 'CONFIG', 'SET', 'appendfsync', 'no'),
         at(1400, 3000, { kind: 'kill', target: 'server-2' }),
         at(1500, 200, { kind: 'power-loss', target: 'server-1', torn: false }),
         at(3000, 200, { kind: 'kill', target: 'server-1' }),
       ]),
+      unguarded: 'all',
+    }),
     timings: 3,
     rules: ['stream-prefix'],
   },

@@ -121,7 +121,7 @@ testMutations([
           },
       ),
     plan: powerFailureAfterSkippedSyncs,
-    timings: 6,
+    timings: 24,
     rules: RULES,
   },
   ...(['aof-always', 'aof-everysec'] as const).map((persistence) => ({

@@ -72,7 +72,15 @@ testMutationsWith(compareWithRedis, [
   },
   {
     name: 'a sentinel leaves a restarted replica alone',
-    apply: () => patch(DatasetHistoryChecks, 'mayReconfigure', () => () => false),
+    apply: () =>
+      patch(
+        DatasetHistoryChecks,
+        'mayReconfigure',
+        () =>
+          function (this: DatasetHistoryChecks) {
+            return !this['sentinel'].hasGuards;
+          },
+      ),
     plan: () => routinePlanOf('second-master'),
     rules: ['availability'],
   },
