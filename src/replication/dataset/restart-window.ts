@@ -27,8 +27,8 @@ export function lossByRestart(master: ServerFacts, copy: DatasetFacts): string |
     return null;
   // A server that has followed this process has gone on from it, and not from its predecessor.
   if (copy.keyCount === 0 || copy.histories.some(({ replid }) => replid === current?.replid)) return null;
-  // Data from an unknown process are presumed to be older than a master that is this young.
-  const runId = copy.runId ?? (isYoung ? '' : undefined);
+  // Another history is presumed to be older than a master that is this young. A stock AOF has none, and may be from this master.
+  const runId = copy.runId ?? (isYoung && copy.histories.some(({ end }) => end > 1) ? '' : undefined);
   const { relation, reason } = compareServers(master, { ...copy, runId });
   if (relation !== 'lacks-writes') return null;
   if (loaded.length === 0 || master.keyCount === 0) return reason;

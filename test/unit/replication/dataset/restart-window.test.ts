@@ -100,3 +100,10 @@ describe('a restarted master', () => {
     ).toBe(true);
   });
 });
+
+test('data without a history, as from a stock AOF, may be from a young master that has keys', () => {
+  const fromAof = { ...server({ ...KEYS, role: 'slave', master_replid: id('a') }), runId: undefined };
+  expect(lossByRestart(server(WRITTEN), fromAof)).toBeNull();
+  expect(lossByRestart(server(), fromAof)).toContain('it is empty');
+  expect(lossByRestart(server(WRITTEN), { ...COPY, runId: undefined })).toContain('started without data');
+});
