@@ -1,5 +1,5 @@
 /** The procedures of docs/reference/failover.md#guards with real processes, while a client writes. */
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
@@ -114,17 +114,13 @@ test('with sentinels: an empty master, a preferred zone, and addresses that are 
   // Nobody can replace the master with this quorum.
   await toAll('SENTINEL SET mymaster quorum 4');
   await comeBackEmpty(east);
-  await east.restart(LIMIT_MS);
-  await writer.progress();
   await waitFor(async () =>
     String(await west[0].call('INFO', 'replication')).includes(quote('empty_master:refused')),
   );
   expect(await west[0].call('GET', KEY)).toBe('value');
-  await send(
-    west[0],
-    quote('REPLICAOF HOST PORT').replace('HOST PORT', `${east.address.host} ${east.address.port}`),
-  );
+  await writer.progress();
   await waitFor(async () => (await isLinked(west[0])) && (await west[0].call('GET', KEY)) === null);
+  expect(readdirSync(west[0].directory)).toContainEqual(expect.stringMatching(/^lost-data-/));
 });
 
 test(

@@ -9,7 +9,7 @@ import { ROOT, shellBlocks, textOf } from '../support/documentation.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'vedette-simulator-guide-'));
 const LINES = shellBlocks('docs/internals/simulator.md').flatMap((block) => block.trim().split('\n'));
-const KINDS = ['sentinel', 'replication', 'cluster', 'serve', 'shards', 'operator'];
+const KINDS = ['sentinel', 'replication', 'cluster', 'serve', 'shards', 'operator', 'routines'];
 
 afterAll(() => rmSync(directory, { recursive: true }));
 
@@ -18,7 +18,7 @@ test('the page shows commands, and names the kinds of a batch', () => {
   expect(LINES[0]).toContain(KINDS.join(', '));
 });
 
-// Six runs take up to a minute of CPU time. The long limit only protects against a busy machine.
+// Seven runs take up to a minute of CPU time. The long limit only protects against a busy machine.
 test.for(LINES)('%s', { timeout: 1_200_000 }, async (line, { signal }) => {
   const flags = /^npm run simulate -- ([^#]*)/
     .exec(line)![1]
@@ -33,8 +33,9 @@ test.for(LINES)('%s', { timeout: 1_200_000 }, async (line, { signal }) => {
     signal,
   });
   if (flags.includes('--seed ')) {
-    expect(stdout).toMatch(flags.includes('--mermaid') ? /^sequenceDiagram/ : /^Trace \w+/m);
-    expect(/^ +[\d.]+ s {2}\S+ +\| /m.test(stdout)).toBe(flags.includes('--trace'));
+    const report = flags.includes('routines') ? /^With guards, /m : /^Trace \w+/m;
+    expect(stdout).toMatch(flags.includes('--mermaid') ? /^sequenceDiagram/ : report);
+    expect(/^ +[\d.]+ s {2}(o(n|ff) +)?\S+ +\| /m.test(stdout)).toBe(flags.includes('--trace'));
   } else {
     const kinds = /--kind (\S+)/.exec(flags)?.slice(1) ?? KINDS;
     expect(stdout.match(/^\w+(?=: 1 runs, 0 failed)/gm)).toEqual(kinds);

@@ -6,8 +6,8 @@ import { buildCounted } from '../../../support/counted-server.js';
 import { connect, formed, THREE, untilReady } from '../../../support/served-calls.js';
 
 const built = buildCounted<{ ServedWorld: typeof ServedWorld; ConnectionEnd: typeof ConnectionEnd }>(`
-  export { ServedWorld } from '../dist/simulator/serve/served-world.js';
-  export { ConnectionEnd } from '../dist/base/platform/virtual/network/connection-end.js';`);
+  export { ServedWorld } from './dist/simulator/serve/served-world.js';
+  export { ConnectionEnd } from './dist/base/platform/virtual/network/connection-end.js';`);
 
 const totals = { sentBytes: 0, writtenBytes: 0, jsonBytes: 0 };
 
