@@ -153,8 +153,8 @@ test('a master, replicas and sentinels get renewed certificates under load', asy
   const links = (): Promise<string[][]> =>
     Promise.all(topology.members.map((member) => linksTo(renewal.clientOf(member))));
   const before = await links();
-  // Each server has two links of each sentinel. The other ones are those between the master and its replicas.
-  expect(before.map(({ length }) => length).slice(0, 3)).toEqual([8, 7, 7]);
+  // Each server has three links of each sentinel. The other ones are those between the master and its replicas.
+  expect(before.map(({ length }) => length).slice(0, 3)).toEqual([11, 10, 10]);
 
   await renewal.run(topology.members.map(({ port }) => port));
   expect(await links()).toEqual(before);

@@ -30,9 +30,11 @@ const LIMITS: Readonly<Record<string, number>> = {
   'SlotMigrations.entries': 1000,
   'FailoverHistory.#steps': 1024,
   'FailoverHistory.#steps[]': 256,
-  'MonitoredMaster.dataset.ancestors': 32,
-  'Replica.dataset.ancestors': 32,
-  'ReplicationIdLineage.origins': 32,
+  // For two sentinels. A server reports at most 8 histories.
+  'GroupDatasetHistory.lineage': 64,
+  'GroupDatasetHistory.lastReport.histories': 16,
+  'GroupDatasetHistory.latest.histories': 16,
+  'Replica.dataset.histories': 32,
   'OwnershipRecords.lastMoves': 2048,
   // Eight for each of two shards at three members.
   'AdaptiveHeartbeatTimeout.roundTripsMs': 48,

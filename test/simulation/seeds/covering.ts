@@ -42,7 +42,7 @@ export function bareTopologies(kind: RunKind): Topology[] {
     {
       flags: `--kind ${kind} --durable promised`,
       draw: (seed) => withOperator(drawDurablePlan(kind, seed, 'promised')),
-      withoutWrites: { sentinel: [], replication: ['25'], cluster: ['175'] }[kind],
+      withoutWrites: { sentinel: ['159'], replication: ['25'], cluster: ['175'] }[kind],
     },
   ];
 }

@@ -8,7 +8,7 @@ import { MASTER_NAME } from '../world/simulated-sentinels.js';
 /**
  * Sentinels reconfigure only the replicas that a master has reported. The others follow an address that no server has any more, or have
  * joined a durable group behind a replica, or have come back as masters after the sentinels forgot them, or lead a second group that formed
- * when durable mode was enabled.
+ * when durable mode was enabled. Sentinels also leave a master alone that has only keys which the group lacks, and name this command for it.
  */
 export function redirectStrayReplicas(scene: Scene, masterName: string | null): void {
   const { world, plan, dataServers } = scene;
@@ -19,10 +19,11 @@ export function redirectStrayReplicas(scene: Scene, masterName: string | null): 
     if (member === master || (host !== undefined && world.nameOf(host) === master.name)) continue;
     const isStray =
       host === undefined
-        ? (plan.hasGuards === true ||
+        ? hasUnknownData(world, member.name) ||
+          ((plan.hasGuards === true ||
             (!scene.mode.wasAlwaysGuaranteed && leadsSecondGroup(member, master))) &&
-          isInFirstGroup(member.name) &&
-          isForgotten(world, member.name)
+            isInFirstGroup(member.name) &&
+            isForgotten(world, member.name))
         : !world.members.some(({ name }) => name === world.nameOf(host)) ||
           replicationField(member, 'durable_is_member') === '0';
     if (!isStray) continue;
@@ -35,6 +36,15 @@ function leadsSecondGroup(member: SimulatedMember, master: SimulatedMember): boo
   const areLeading = [member, master].every((each) => replicationField(each, 'durable_state') === 'leading');
   return (
     areLeading && replicationField(member, 'durable_group') !== replicationField(master, 'durable_group')
+  );
+}
+
+function hasUnknownData(world: Scene['world'], name: string): boolean {
+  return world.members.some(({ sentinelService }) =>
+    sentinelService?.sentinel.masters
+      .get(MASTER_NAME)
+      ?.replicas.values()
+      .some(({ address, verdict }) => verdict.kind === 'unknown' && world.nameOf(address.host) === name),
   );
 }
 

@@ -272,6 +272,7 @@ describe('the warnings about an empty restart', () => {
     bench.world.advance(3000);
     const status = await statusOf(bench);
     const causes = status.causes.filter(({ isAbsence }) => isAbsence);
-    expect(effectsIn({ ...status, causes }).includes('discards')).toBe(setting !== null);
+    // One sentinel cannot fail over, so the guards would only save the replica's data in a file.
+    expect(effectsIn({ ...status, causes })).toContain('discards');
   });
 });

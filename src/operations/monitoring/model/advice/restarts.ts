@@ -1,10 +1,10 @@
 /**
- * Advice on starting a server that is down. Replicas without guards copy whatever their master comes back with, so that start is not always
+ * Advice on starting a server that is down. Replicas copy whatever their master comes back with, unless their guards cause a failover, so that start is not always
  * safe. Pure.
  */
 import type { AssessmentContext } from '../findings/rule.js';
 import { failsOverOnRefusal, isGuarded, lacksDataset } from '../data-loss-guard-status.js';
-import type { Group, Peer } from '../topology.js';
+import type { Peer } from '../topology.js';
 import { advice, processStep, type Step } from './step.js';
 
 export function startOf(server: Peer, { groups, adviceWriter }: AssessmentContext): Step {
@@ -19,10 +19,12 @@ export function startOf(server: Peer, { groups, adviceWriter }: AssessmentContex
   return processStep(text, 'start', [address], 'discards');
 }
 
-function mayEraseReplicas(group: Group): boolean {
+function mayEraseReplicas(group: AssessmentContext['groups'][number]): boolean {
   const { master, replicas, limits } = group;
   if (limits.membersOnly || master.lastResponse?.settings.get('appendonly') === 'yes') return false;
   if (replicas.every(lacksDataset)) return false;
+  // Without the votes for a failover, a refusal ends with the window.
+  if (group.verdict.successor === null && group.replicaBlocker === null) return true;
   const running = replicas.filter(({ isAlive }) => isAlive);
   return !running.every(isGuarded) || !failsOverOnRefusal({ ...group, replicas: running });
 }
