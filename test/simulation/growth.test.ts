@@ -35,6 +35,8 @@ const LIMITS: Readonly<Record<string, number>> = {
   'GroupDatasetHistory.lastReport.histories': 16,
   'GroupDatasetHistory.latest.histories': 16,
   'Replica.dataset.histories': 32,
+  // The last import at three servers, if its source was removed before it had dropped its claim. The next move of those slots replaces it.
+  'OpenSlotRecords.groups': 3,
   'OwnershipRecords.lastMoves': 2048,
   // Eight for each of two shards at three members.
   'AdaptiveHeartbeatTimeout.roundTripsMs': 48,
