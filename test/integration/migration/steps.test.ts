@@ -137,7 +137,11 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
       await send(target, 'ACL DELUSER gone');
       await step('rollback', '--yes').exits();
       await source.restart();
-      expect(await send(source, 'ACL LIST')).toEqual(users.filter((line) => !line.startsWith('user gone')));
+      // Redis 7.0 lists the rules of commands in another order after each start.
+      const rulesOf = (lines: string[]): string[][] => lines.map((line) => line.split(' ').sort());
+      expect(rulesOf((await send(source, 'ACL LIST')) as string[])).toEqual(
+        rulesOf(users.filter((line) => !line.startsWith('user gone'))),
+      );
     },
   );
 

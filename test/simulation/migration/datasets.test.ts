@@ -18,7 +18,7 @@ describe('a source that returns', () => {
     await run(null, 'follow');
     const copy = deployments.dataAt(['t1']);
     for (const [index, name] of SOURCE.entries()) deployments.replaceVolume(name, volumes[index]);
-    deployments.start(SOURCE, 1500);
+    deployments.startSources(SOURCE);
     expect(await run(1, 'follow')).toMatch(/writes that only the target has.*--replace-copy/);
     expect(await run(2, 'copy', { writersStopped: true })).toContain('--replace-copy');
     expect(await run(1, 'abort')).toMatch(/writes that only the target has.*--discard-copy/);
@@ -33,7 +33,7 @@ describe('a source that returns', () => {
     await operator.pass(500);
     follower.kill();
     for (const name of SOURCE) world.kill(name);
-    deployments.start(['s1'], 500);
+    deployments.startSources(['s1']);
     call('s1', 'SET key:2 later');
     await run(null, 'follow');
     expect(call('t1', 'MGET key:1 key:2')).toEqual(['last', 'later']);
@@ -44,7 +44,7 @@ describe('a source that returns', () => {
     await run(null, 'follow');
     for (const line of ['DEBUG CHANGE-REPL-ID', 'SAVE']) call('s1', line);
     for (const name of SOURCE) world.kill(name);
-    deployments.start(['s1'], 500);
+    deployments.startSources(['s1']);
     invariants.isAborting = true;
     await run(0, 'abort');
   });
@@ -83,7 +83,7 @@ describe('a source that returns', () => {
     await run(0, 'rollback');
     for (const name of SOURCE) world.kill(name);
     deployments.replaceSnapshot('s1', snapshot);
-    deployments.start(['s1'], 500);
+    deployments.startSources(['s1']);
     expect(await run(1, 'abort')).toContain('--discard-copy');
     expect(call('t1', 'GET key:1')).toBe('later');
   });
@@ -95,7 +95,7 @@ describe('a source that returns', () => {
     for (const name of SOURCE) world.kill(name);
     await run(0, 'cutover', { sourceLost: true });
     invariants.isAborting = true;
-    deployments.start(SOURCE, 1500);
+    deployments.startSources(SOURCE);
     expect(await run(1, 'rollback')).toMatch(
       /writes since the cutover that the target lacks.*--replace-source/,
     );

@@ -13,7 +13,7 @@ describe('the fence', () => {
     await run(null, 'follow');
     expect(await run(0, 'cutover')).not.toContain('Warning');
     for (const name of names) world.kill(name);
-    deployments.start(names, 1500);
+    deployments.startSources(names);
     for (const name of names) {
       for (const line of [
         'GET key:1',
@@ -29,7 +29,7 @@ describe('the fence', () => {
     expect(String(call('s1', 'SET a 1'))).toContain('NOREPLICAS');
     await run(0, 'rollback');
     for (const name of names) world.kill(name);
-    deployments.start(names, 1500);
+    deployments.startSources(names);
     for (const name of names) expect([call(name, 'ACL LIST'), call(name, 'GET key:1')]).toEqual([users, '1']);
   });
 
@@ -128,7 +128,7 @@ describe('a rollback', () => {
         call('t1', `ACL ${line}`);
       await run(0, 'rollback');
       for (const name of names) world.kill(name);
-      deployments.start(names, 1500);
+      deployments.startSources(names);
       for (const name of names) expect(call(name, 'ACL LIST')).toEqual(call('t1', 'ACL LIST'));
     },
   );
