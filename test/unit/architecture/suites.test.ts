@@ -13,10 +13,12 @@ test('a new file is in the gate unless the table says otherwise', () => {
   expect(paths.map(suiteOf)).toEqual(['short', 'change', 'change', 'mutations']);
 });
 
-test('the gate has the models, the released files, and all units but those of the part `members`', () => {
+test('the gate has the models, the released files, and all units but those of the parts `members` and `properties`', () => {
   const required = TEST_FILES.filter((path) => /^test\/(unit|compatibility|simulation\/model)\//.test(path));
   expect(
-    required.filter((path) => ![...GATE, ...Object.keys(NARROWED_PARTS), 'members'].includes(suiteOf(path))),
+    required.filter(
+      (path) => ![...GATE, ...Object.keys(NARROWED_PARTS), 'members', 'properties'].includes(suiteOf(path)),
+    ),
   ).toEqual([]);
 });
 
