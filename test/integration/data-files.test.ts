@@ -28,7 +28,8 @@ let directory: string;
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'vedette-files-'));
-  return () => rmSync(directory, { recursive: true, force: true });
+  // This runs after the servers have stopped, which write files until then.
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
 });
 
 async function start(...options: string[]) {

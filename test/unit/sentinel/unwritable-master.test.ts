@@ -34,7 +34,10 @@ describe.each(['appendonly yes', 'save 1 1'])('with "%s", a master with a full d
 
   it('stays if no disk of the group works', () => {
     const group = groupOf(persistence);
-    fillDisks(group, 'server-1', 'server-2', 'server-3');
+    // The replicas fail first, because a sentinel may promote one that is about to count as down.
+    fillDisks(group, 'server-2', 'server-3');
+    writeFor(group, 3000);
+    fillDisks(group, 'server-1');
     writeFor(group, 60_000);
     expect(group.has('+switch-master')).toBe(false);
   });
