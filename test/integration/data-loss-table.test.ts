@@ -21,6 +21,14 @@ test('the table tells writes in the group, in a file and destroyed ones apart', 
   );
 }, 180_000);
 
+test('the census replays a file of lost writes, and the column without guards has none', async () => {
+  needs('redis8');
+  const table = await generate('--parts situations --situations cold-start --columns unguarded,vedette');
+  expect(table).toMatch(
+    / \| 2000 in the group, \*\*50 destroyed\*\* \| 2000 in the group, 50 in a file \|$/m,
+  );
+}, 180_000);
+
 test('the race and the failover time have a row for each setting', async () => {
   needs('redis8');
   const tables = await generate('--parts race,time --trials 1');
