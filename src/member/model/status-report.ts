@@ -175,6 +175,8 @@ const backupShape = v.object({
   /** The latest restorable point in time that this member knows of. */
   newestMs: v.nullable(count),
   problem: v.nullable(v.string()),
+  /** Present while this member's marker is in the backup directory: the members whose markers are not. */
+  unsharedWith: v.optional(names),
 });
 export type BackupReport = Shaped<typeof backupShape>;
 

@@ -17,6 +17,10 @@ export interface BackupLocation extends Storage {
   readonly decryptor?: Cipher;
 }
 
+export function isBucket(location: string): boolean {
+  return location.startsWith('s3://');
+}
+
 /** Does not access the storage. */
 export function openLocation(
   platform: StoragePlatform,
@@ -24,7 +28,7 @@ export function openLocation(
   ending?: AbortSignal,
 ): Promise<BackupLocation> {
   const open = (): BackupLocation => {
-    if (text.startsWith('s3://')) return locationIn(platform.storage.bucket(text, ending), platform.hash);
+    if (isBucket(text)) return locationIn(platform.storage.bucket(text, ending), platform.hash);
     if (text === '-')
       throw new BackupError(
         'PLACE',

@@ -10,7 +10,7 @@ import type {
   FollowerProgress,
 } from '../../../operations/backup/following/continuous-backup-reporter.js';
 import { publicKeysIn } from '../../../operations/backup/encryption-keys.js';
-import { openLocation, type BackupLocation } from '../../../operations/backup/backup-location.js';
+import { isBucket, openLocation, type BackupLocation } from '../../../operations/backup/backup-location.js';
 import type { Logger } from '../../../base/log/logger.js';
 import type { BackupReport } from '../../../member/model/status-report.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
@@ -27,6 +27,7 @@ import { MEMBER_LOGIN_VARIABLE } from '../backup/member-login.js';
 import { ExistingBackupCheck } from './existing-backup-check.js';
 import type { LocalMachine } from './local-machine.js';
 import type { ServeFlags } from './serve-flags.js';
+import { SharedDirectoryCheck } from './shared-directory-check.js';
 
 const FIRST_RESTART_DELAY_MS = 2000;
 const MAX_RESTART_DELAY_MS = 60_000;
@@ -38,6 +39,7 @@ export class MemberBackup {
   private readonly log: Logger;
   private readonly conditions: StatusConditionTimer<'start' | 'relieve'>;
   private readonly earlierBackups: ExistingBackupCheck;
+  private readonly sharing: SharedDirectoryCheck | null;
   private report: BackupReport;
   private process: RunningProcess | null = null;
   private unsubscribe: (() => void) | null = null;
@@ -56,6 +58,11 @@ export class MemberBackup {
     this.log = machine.logOf('backup');
     this.conditions = new StatusConditionTimer(member.schedule);
     this.earlierBackups = new ExistingBackupCheck(machine.platform.timers, location, member);
+    this.sharing = isBucket(location.description)
+      ? null
+      : new SharedDirectoryCheck(machine.platform.timers, this.log, location, member, (result) =>
+          this.update(result),
+        );
     this.report = member.backup = {
       place: location.description,
       runsSinceMs: null,
@@ -101,6 +108,7 @@ export class MemberBackup {
   stop(onStopped: () => void): void {
     this.unsubscribe?.();
     this.earlierBackups.stop();
+    this.sharing?.stop();
     if (this.process === null) return onStopped();
     this.onStopped = onStopped;
     this.endProcess();
@@ -111,6 +119,7 @@ export class MemberBackup {
     this.earlierBackups.reconcile();
     // A backup of the still empty group would hide the earlier backup that the member is waiting for.
     if (member.isUndecided) return;
+    this.sharing?.start();
     const password = member.observerLogin?.password ?? '';
     // After the members' secret has changed, the backup process restarts with the new login.
     if (password !== this.givenPassword) this.endProcess();

@@ -6,6 +6,7 @@ export const SEGMENTS = 'stream/';
 export const INDEXES = 'index/';
 export const ACCESS = 'access/';
 export const NOTES = 'notes/';
+export const MEMBERS = 'members/';
 
 const ID = /(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-([0-9a-f]+)/;
 const named = (before: string, after: string): RegExp => new RegExp(`^${before}${ID.source}${after}$`);

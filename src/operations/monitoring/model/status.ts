@@ -241,6 +241,7 @@ export const FINDING_CODES = [
   'certificate',
   'failed-migration',
   'old-backup',
+  'split-backup',
   'other-dataset',
   'open-slot',
   'no-persistence',

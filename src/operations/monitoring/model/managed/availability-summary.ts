@@ -52,7 +52,7 @@ function tolerance(context: GroupContext, causes: readonly Cause[]): string | nu
   const risks = causes.filter(
     ({ severity, codes }) => severity === 'at-risk' && codes.join() !== 'majority-in-one-zone',
   );
-  if (risks.some(({ codes }) => codes.join() !== 'old-backup'))
+  if (risks.some(({ codes }) => !codes.every((code) => code === 'old-backup' || code === 'split-backup')))
     return `${serves}, but may not survive another failure.`;
   if (risks.length > 0) return `${serves}, but its latest writes could not be restored.`;
   return `${serves}, and can tolerate the loss of ${members.absent.length > 0 ? 'one more member' : 'any one member'}${zoneTolerance(context)}.`;

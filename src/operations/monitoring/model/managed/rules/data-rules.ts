@@ -9,6 +9,7 @@ import {
 import { GroupView } from '../../../../../member/decisions/group-view.js';
 import { isWithheld } from '../../../../../member/model/dataset-identity.js';
 import type { MemberName } from '../../../../../member/model/member-list.js';
+import { enumerated } from '../../../../../base/text/format.js';
 import { advice } from '../../advice/step.js';
 import { backupStatus, OLD_BACKUP_MS, STOPPED_BACKUP_MS } from '../../backup-status.js';
 import { consistencyOf } from '../../consistency-check-results.js';
@@ -88,6 +89,24 @@ const oldBackup: GroupRule = function* (context) {
   };
 };
 
+const splitBackup: GroupRule = function* ({ group }) {
+  for (const { name, backup } of group.reports) {
+    if (backup?.unsharedWith === undefined || backup.unsharedWith.length === 0) continue;
+    return yield {
+      code: 'split-backup',
+      severity: 'at-risk',
+      title: 'The members do not share their backup directory',
+      members: [],
+      reason: `${name} does not see the files that ${enumerated(backup.unsharedWith)} stored in ${backup.place}. Each directory gets only a part of the archive.`,
+      commands: [
+        advice(
+          `Mount one shared file system at ${backup.place} on all members, or give them --backup s3://BUCKET/PREFIX.`,
+        ),
+      ],
+    };
+  }
+};
+
 const differentData: GroupRule = function* ({ groups, readings, members, group }) {
   for (const shard of groups) {
     const result = consistencyOf(shard, readings.timeMs);
@@ -111,4 +130,4 @@ const differentData: GroupRule = function* ({ groups, readings, members, group }
   }
 };
 
-export const DATA_RULES: readonly GroupRule[] = [otherData, oldBackup, differentData];
+export const DATA_RULES: readonly GroupRule[] = [otherData, oldBackup, splitBackup, differentData];
