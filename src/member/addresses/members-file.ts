@@ -28,20 +28,26 @@ export function readMembersFile(
 /**
  * Returns a function that gives the current member list. A member that is removed from the file keeps its previous list, because the other
  * members decide when it may leave (decisions/member-removal.ts).
- * @throws ServeError
+ * @param startList the list with which the member has started
  */
 export function watchMembersFile(
   disk: Disk,
   log: ChangeLog,
   path: string,
   self: MemberName,
+  startList: MemberList,
   defaultPort?: number,
-  shardCount?: number,
 ): () => MemberList {
   const read = (): MemberList => {
-    const list = readMembersFile(disk, path, defaultPort, shardCount);
+    const list = readMembersFile(disk, path, defaultPort, startList.shardCount);
     if (list.names.includes(self)) return list;
     throw new ServeError('BAD_LIST', `${path} does not list this member, ${self}`);
   };
-  return watchFiles(disk, log, { paths: [path], name: 'list of members', read, unusable: ServeError });
+  return watchFiles(disk, log, {
+    paths: [path],
+    name: 'list of members',
+    read,
+    former: startList,
+    unusable: ServeError,
+  });
 }

@@ -12,7 +12,7 @@ import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
 import type { LocalServerState } from '../components/server-state-query.js';
 import type { ShardView } from '../decisions/shard-view.js';
-import { serverId } from '../model/shard-layout.js';
+import { hostsIn, serverId, shardedLayoutOf } from '../model/shard-layout.js';
 import { PEER_TIMEOUT_MS, RETRY_MS } from '../timeouts.js';
 import type { ReconcileResult, Controller, ControllerContext, ControllerReport } from './controller.js';
 import { ensureCredentials } from './server-credentials.js';
@@ -137,13 +137,16 @@ export class ClusterController implements Controller {
   }
 
   /**
-   * Sends CLUSTER FORGET for unreachable nodes without slots, once all listed members are up. Such a node belonged to a lost disk, to a
+   * Sends CLUSTER FORGET for unreachable nodes without slots, once all members are up. Such a node belonged to a lost disk, to a
    * member that has left, or to no member.
    */
   private forgetStaleNodes({ groupView }: LocalGroupView, view: LocalServerState): void {
     const { nodes } = view;
     const areAllServersUp = (): boolean =>
-      groupView.expectedServers?.every((server) => server.view !== null) === true;
+      groupView.expectedServers?.every((server) => server.view !== null) === true &&
+      // With `--cluster` the members of a leaving shard are not listed, and it needs their votes while it owns slots.
+      (shardedLayoutOf(groupView.group) !== null ||
+        hostsIn(groupView.group.layout).every((name) => groupView.reportOf(name) !== undefined));
     const localMasterId = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
     const staleNodes = nodes.filter(
       ({ id, slots, flags, isConnected }) =>

@@ -252,10 +252,13 @@ export class MemberDirectory extends ServerFiles {
 }
 
 /** Null for a new or unreadable data directory. */
-export function savedName(disk: Disk, directory: string): MemberName | null {
+export function savedState(disk: Disk, directory: string): MemberState | null {
   const path = statePathIn(directory);
-  if (!disk.isWritableSync(path)) return null;
-  return parseJson(textIn(disk, path) ?? '', stateShape)?.name ?? null;
+  return disk.isWritableSync(path) ? parseJson(textIn(disk, path) ?? '', stateShape) : null;
+}
+
+export function savedName(disk: Disk, directory: string): MemberName | null {
+  return savedState(disk, directory)?.name ?? null;
 }
 
 function statePathIn(directory: string): string {

@@ -401,8 +401,7 @@ export class ServedWorld {
       log,
       MEMBERS_PATH,
       parseMemberName(options.self ?? host),
-      undefined,
-      options.shardCount,
+      accessOf(options, () => []).list,
     );
   }
 

@@ -24,11 +24,11 @@ import {
 import type { Report } from '../../../member/model/status-report.js';
 import type { AccessSettings } from '../../../member/model/settings.js';
 import { onTerminationSignal } from '../signals.js';
-import { accessSettings, listOf, memberSettings, metricsTokens } from './settings-from-flags.js';
+import { accessSettings, memberSettings, metricsTokens } from './settings-from-flags.js';
 import { LocalMachine } from './local-machine.js';
 import type { MemberBackup } from './member-backup.js';
 import { openMemberHttpServer } from './member-http-server.js';
-import { findLocalIdentity } from './local-identity.js';
+import { findStartList } from './start-list.js';
 import { DEFAULT_STOP_WAIT_MS, gracefulStop } from './graceful-stop.js';
 import { checkPort, PORT_WAIT_MS } from './port-checks.js';
 import type { ServeFlags } from './serve-flags.js';
@@ -40,7 +40,6 @@ const LOCK_RETRY_MS = 200;
 /** @throws ServeError, TlsFileError, PasswordFileError */
 export async function serve(platform: Platform, flags: ServeFlags): Promise<number> {
   keepFilesPrivate();
-  const list = listOf(platform, flags);
   const machine = new LocalMachine(platform, flags);
   const log = machine.logOf('member');
   let stop = (): void => platform.processes.exit(0);
@@ -50,7 +49,7 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   };
   onTerminationSignal(platform, onSignal, () => log.notice('Received SIGHUP: ignored.'));
 
-  const { self, bindHosts } = await findLocalIdentity(platform, flags, list, log);
+  const { list, self, bindHosts } = await findStartList(platform, flags, log);
   const access = accessSettings(platform, flags, list, bindHosts, log);
   const tokens = metricsTokens(platform, flags, log);
   const { promise: ended, resolve: onEnd } = Promise.withResolvers<ServeError | null>();

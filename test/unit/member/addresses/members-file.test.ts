@@ -55,7 +55,13 @@ test.each([
   host.disk.put(MEMBERS_PATH, NINE.join());
   const warnings: string[] = [];
   const log = { notice: () => undefined, warning: (line: string) => void warnings.push(line) };
-  const present = watchMembersFile(disk, log, MEMBERS_PATH, parseMemberName('a'));
+  const present = watchMembersFile(
+    disk,
+    log,
+    MEMBERS_PATH,
+    parseMemberName('a'),
+    readMembersFile(disk, MEMBERS_PATH),
+  );
   host.disk.put(MEMBERS_PATH, text);
   expect([present(), present()].map(({ names }) => names.length)).toEqual([9, 9]);
   expect(warnings).toEqual([expect.stringContaining(reason)]);

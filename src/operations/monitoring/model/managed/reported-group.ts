@@ -71,11 +71,13 @@ export class ReportedGroup {
     // A member that has left still has the list by which it should be shown.
     const isUsual = this.outliers.length > 0 || usual.names.includes(reports.at(0)?.name ?? usual.names[0]);
     this.list = isUsual ? usual : givenList;
-    this.names = [...new Set([...this.list.names, ...reports.map(({ name }) => name)])];
     const rankOf = (report: Report): number =>
       Number(!active.includes(report) || this.outliers.includes(report));
     this.view = GroupView.of(reports.toSorted((a, b) => rankOf(a) - rankOf(b)));
     this.layout = newestLayoutIn(reports);
+    // With `--cluster` the members of a leaving shard are in no list, and stay in the layout while they own slots.
+    const owners = this.layout === null ? hostsIn(this.view?.group.layout ?? null) : [];
+    this.names = [...new Set([...this.list.names, ...reports.map(({ name }) => name), ...owners])];
     this.hasDefaultPorts = this.names.every((name) => addressOf(name, 'clients').port === CLIENT_PORT);
     const placed = (this.layout?.shards ?? []).flatMap((shard) =>
       hostsOf(shard)

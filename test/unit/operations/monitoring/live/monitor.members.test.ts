@@ -7,7 +7,7 @@ import { Monitor } from '../../../../../src/operations/monitoring/live/monitor.j
 import { assess } from '../../../../../src/operations/monitoring/model/assess-topology.js';
 import { readingsAt, settled } from '../../../../simulation/verdict/served-experiment.js';
 import { advanceWithPromises, CommandLine } from '../../../../simulator/commands/command-line.js';
-import { PASSWORD, type ServedWorld } from '../../../../simulator/serve/served-world.js';
+import { MEMBERS_PATH, PASSWORD, type ServedWorld } from '../../../../simulator/serve/served-world.js';
 import { printed } from '../../../../support/printed-status.js';
 import { formed, THREE } from '../../../../support/served-calls.js';
 
@@ -59,6 +59,34 @@ test('a monitor does not believe the last reports of members that have all died,
   for (const host of 'bc') world.start(host, THREE);
   await advanceWithPromises(world.virtualWorld, 12_000);
   expect(monitor.status.served!.map(({ state }) => state)).toEqual(['down', 'up', 'up']);
+});
+
+test('a group is at risk if its members do not share their backup directory', async () => {
+  const world = formed();
+  const newestMs = world.virtualWorld.createProcess('clock').clock.nowMs();
+  const unsharedWith = [parseMemberName('c')];
+  const backup = {
+    place: '/backup',
+    runsSinceMs: 0,
+    isStandby: false,
+    newestMs,
+    problem: null,
+    unsharedWith,
+  };
+  const readings = await readingsAt(world, 'a', [], (report) => ({ ...report, backup }));
+  expect(printed(assess(readings, ['vedette-cli']))).toMatch(
+    /^AT RISK: The members do not share their backup/,
+  );
+});
+
+test('the status names the dead members of a leaving shard, which no list has any more', async () => {
+  const twelve = [...'abcdefghijkl'];
+  const world = formed({ members: twelve, isCluster: true, hasMembersFile: true });
+  for (const host of twelve) world.virtualWorld.host(host).disk.put(MEMBERS_PATH, twelve.slice(0, 9).join());
+  world.advance(3000);
+  for (const host of 'kl') world.kill(host);
+  world.advance(15_000);
+  expect(await outputOf(world, 'status', 'a')).toMatch(/^DOWN: k and l are down/);
 });
 
 test.each<[string, number | null, string | null, string]>([
