@@ -18,12 +18,13 @@ ENV PATH=/opt/vedette/bin:$PATH VEDETTE_DIR=/data VEDETTE_BIND=0.0.0.0
 RUN touch -t 200001010000 /opt/vedette/dist/bundles/*.cjs \
  && vedette --version && vedette serve --help > /dev/null \
  && vedette-server --version && vedette-sentinel --version && vedette-cli --version \
- && mkdir -p /data && chown 1000:1000 /data
-# Charts and Compose files for the image of Redis use these names, and keep their data in the working directory.
-RUN for name in server sentinel cli check-aof check-rdb; do ln -s /opt/vedette/bin/vedette-$name /usr/local/bin/redis-$name; done \
+ && mkdir -p /data && chown 999:999 /data && chmod 1777 /data
+# Charts and Compose files for the images of Redis and Valkey use these names, and keep their data in the working directory.
+RUN for name in server sentinel cli check-aof check-rdb; do \
+      for project in redis valkey; do ln -s /opt/vedette/bin/vedette-$name /usr/local/bin/$project-$name; done; \
+    done \
  && ln -sf /opt/vedette/bin/container/init /usr/local/bin/docker-entrypoint.sh
 WORKDIR /data
-USER 1000:1000
 VOLUME /data
 EXPOSE 6379 8379
 # /ready would fail while a member waits for the others, and some platforms end or hide such a container.

@@ -1,7 +1,16 @@
 /** The commands of the Dockerfile and of compose.yaml as local processes, because the tests have no container engine. */
 import { spawn, type SpawnOptionsWithoutStdio } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -76,6 +85,7 @@ test(
     needs('loopback-addresses');
     const directory = mkdtempSync(join(tmpdir(), 'vedette-compose-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
+    chmodSync(directory, 0o755);
     const port = await freeMemberPort();
     const text = localText('compose.yaml')
       .replaceAll('member-', '127.0.7.')
@@ -152,6 +162,7 @@ describe('with the names of Redis', () => {
     needs('loopback-addresses');
     const names = mkdtempSync(join(tmpdir(), 'vedette-names-'));
     onTestFinished(() => rmSync(names, { recursive: true }));
+    chmodSync(names, 0o755);
     const linking = /^RUN (for name(?:.*\\\n)*.*)/m.exec(localText('Dockerfile'))![1];
     expect(await start(['sh', '-ec', linking.replaceAll('/usr/local/bin', names)]).status).toBe(0);
     return (command: readonly string[], own: object = {}, cwd = mkdtempSync(join(names, 'data-'))) => {
@@ -206,4 +217,43 @@ describe('with the names of Redis', () => {
       expect([await server.status, existsSync(join(cwd, 'dump.rdb'))]).toEqual([0, true]);
     },
   );
+
+  test.each([
+    ['a bind mount that Docker has created', 0, 999],
+    ['a volume of Redis', 999, 999],
+    ['a volume of 0.7.0', 1000, 1000],
+  ])('as root, valkey-server on %s runs as its owner, and saves', async (_name, owner, user) => {
+    needs('root');
+    const [port] = (await freePorts(1)).map(String);
+    const run = await containers({ VALKEYCLI_AUTH: 'secret', VALKEY_EXTRA_FLAGS: '--requirepass secret' });
+    const { cwd, status } = run(['true']);
+    await status;
+    chownSync(cwd, owner, owner);
+    writeFileSync(join(cwd, 'valkey.conf'), `port ${port}\nbind 127.0.0.1\n`, { mode: 0o600 });
+    const server = run(['valkey-server', 'valkey.conf'], { VEDETTE_DIR: cwd }, cwd);
+    await expect.poll(() => server.output, { timeout: 60_000 }).toContain('Ready to accept');
+    const client = run(['valkey-cli', '-p', port, 'config', 'get', 'requirepass']);
+    expect([await client.status, client.output]).toEqual([0, 'requirepass\nsecret\n']);
+    server.child.kill();
+    expect(await server.status).toBe(0);
+    expect([cwd, join(cwd, 'dump.rdb')].map((path) => statSync(path).uid)).toEqual([user, user]);
+  });
+
+  test('a server that cannot write its volume says so, and takes no write until it can', async () => {
+    needs('root');
+    const [port] = await freePorts(1);
+    const run = await containers({});
+    const { cwd, status } = run(['true']);
+    await status;
+    chmodSync(cwd, 0o755);
+    const asUser = ['setpriv', '--reuid=999', '--regid=999', '--clear-groups'];
+    const server = run([...asUser, 'redis-server', '--port', String(port), '--bind', '127.0.0.1'], {}, cwd);
+    await expect.poll(() => server.output, { timeout: 60_000 }).toContain('Ready to accept');
+    expect(server.output).toContain(`cannot save in ${cwd}, and refuses writes`);
+    const client = new Redis({ port, host: '127.0.0.1', retryStrategy: null });
+    onTestFinished(() => client.disconnect());
+    await expect(client.set('key', 'value')).rejects.toThrow(/^MISCONF/);
+    chownSync(cwd, 999, 999);
+    expect([await client.save(), await client.set('key', 'value')]).toEqual(['OK', 'OK']);
+  });
 });

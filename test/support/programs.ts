@@ -139,6 +139,11 @@ const PROGRAMS = {
       return spawnSync(process.execPath, ['-e', program]).status === 0;
     },
   },
+  root: {
+    name: 'the user root, to change owners',
+    howToGet: 'run the tests in a container',
+    isInstalled: () => process.getuid?.() === 0,
+  },
   posix: {
     name: "POSIX's signals, file modes, Unix sockets and shell",
     howToGet: 'run the tests on Linux or macOS',

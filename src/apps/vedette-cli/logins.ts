@@ -48,13 +48,13 @@ export interface Logins<Secret extends Password = string> {
   readonly sentinel: Login<Secret>;
 }
 
-const SERVER_VARIABLES = ['REDISCLI_AUTH', 'VEDETTE_PASSWORD'] as const;
+const SERVER_VARIABLES = ['REDISCLI_AUTH', 'VEDETTE_PASSWORD', 'VALKEYCLI_AUTH'] as const;
 
 type Warnings = Pick<ChangeLog, 'warning'>;
 type Machine = Pick<Platform, 'disk' | 'processes'>;
 
 export interface LoginRules {
-  /** The environment variable that wins if both variables for the servers are set. */
+  /** The environment variable that wins if several for the servers are set. */
   readonly preferred?: (typeof SERVER_VARIABLES)[number];
 }
 

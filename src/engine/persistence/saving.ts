@@ -91,6 +91,20 @@ export class Saving {
     return version instanceof UnwritableData ? version : null;
   }
 
+  /** Treats a directory that cannot be written as a failed save, so that the server accepts no write that it could never save. */
+  checkDirectory(): void {
+    const { config, platform, persistenceStatus: status, log, gates, steadyClock } = this.server;
+    const directory = textFromBytes(config.values.dir);
+    if (config.values.save.length === 0 || platform.disk.isWritableSync(directory)) return;
+    status.lastBackgroundSaveOk = false;
+    this.lastAttemptAtMs = steadyClock.nowMs();
+    if (this.refusesWrites) gates.add(this.misconfigured);
+    const consequence = this.refusesWrites ? ', and refuses writes until it can' : '';
+    log.warning(
+      `The server cannot save in ${config.values.dir}${consequence}. Make the directory writable for its user, set another 'dir', or set save "".`,
+    );
+  }
+
   /** Saves synchronously, and returns the error or null. The caller makes sure that no snapshot is running. */
   save(position: StreamPosition | null = this.snapshots.filePosition()): Error | null {
     const { server, snapshots } = this;

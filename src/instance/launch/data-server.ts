@@ -99,6 +99,7 @@ export function composeDataServer(dependencies: ServiceDependencies): DataServic
       server.start();
       const onLoaded = (problem: string | null, facts: SnapshotFacts | null): void => {
         migrationTarget.adoptLoadedRecord();
+        if (problem === null) persistence.saving.checkDirectory();
         if (problem === null) replication.start(facts);
         else reportLoadFailure(config, platform.disk, problem);
         if (problem === null && cluster !== null) cluster.start(done);
