@@ -254,6 +254,7 @@ export class BusMessageSender {
   private get shardElections(): MessageHeader['shardElections'] {
     const { view, values } = this.dependencies.context;
     if (!values['cluster-shard-elections']) return 'unsupported';
+    if (!this.dependencies.group.isEnabled) return 'non-durable';
     return view.usesShardElections && view.myself.isMaster && this.dependencies.group.isLeading
       ? 'leading'
       : 'supported';

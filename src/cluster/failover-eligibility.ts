@@ -1,4 +1,5 @@
 /** Decides whether this replica may run for election, based on its settings, its links and its data. */
+import type { Shutdown } from '../engine/server/shutdown.js';
 import type { HoldReason } from '../failover/events.js';
 import type { ReplicaRefusal } from '../failover/replica-ranking.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
@@ -6,6 +7,7 @@ import type { DataLossGuard } from '../replication/data-loss-guard/data-loss-gua
 import type { DatasetLineage } from './dataset-lineage.js';
 import type { NodeContext } from './node-context.js';
 import { lacksVoters } from './rules/cluster-state-evaluator.js';
+import { hasElectingPeers } from './shard-elections/election-mode-switch.js';
 import type { KnownNode } from './view/node.js';
 
 export class FailoverEligibility {
@@ -14,6 +16,7 @@ export class FailoverEligibility {
     private readonly lineage: DatasetLineage,
     private readonly group: DurableGroup,
     private readonly guard: Pick<DataLossGuard, 'isRefusing'>,
+    private readonly shutdown: Pick<Shutdown, 'isInProgress'>,
     /** Whether the shard holds keys of slots that it is about to own. */
     private readonly isImporting: () => boolean,
   ) {}
@@ -25,6 +28,9 @@ export class FailoverEligibility {
     if (isManual) return null;
     const { myself } = this.context.view;
     if (myself.neverFailsOver) return { cause: 'own-candidacy', why: 'disabled' };
+    if (this.shutdown.isInProgress) return { cause: 'own-candidacy', why: 'stopping' };
+    if (!this.group.isEnabled && hasElectingPeers(this.context.view))
+      return { cause: 'own-candidacy', why: 'non-durable' };
     if (this.wouldSpoilElection(master)) return { cause: 'own-candidacy', why: 'cut-off' };
     // A durable group knows exactly which replica has all data.
     if (this.group.record !== null) return null;
@@ -51,7 +57,8 @@ export class FailoverEligibility {
     const { values, nodeTimeoutMs } = context;
     const factor = values['cluster-replica-validity-factor'];
     const hasData = lineage.offset > 0;
-    if (factor === 0) return hasData || !this.isDataElsewhere(master) ? null : { kind: 'without-data' };
+    const needsData = values['cluster-replica-no-failover'] === 'if-empty' || this.isDataElsewhere(master);
+    if (factor === 0) return hasData || !needsData ? null : { kind: 'without-data' };
     const { ageMs } = lineage;
     if (!hasData || ageMs === null) return { kind: 'never-synchronised' };
     const limitMs = values['repl-ping-replica-period'] * 1000 + nodeTimeoutMs * factor;

@@ -217,6 +217,10 @@ function describeWait(reason: HoldReason & { cause: 'own-candidacy' }): string {
   switch (reason.why) {
     case 'disabled':
       return "'cluster-replica-no-failover' is set.";
+    case 'stopping':
+      return 'I am shutting down.';
+    case 'non-durable':
+      return "I have 'min-replicas-to-acknowledge 0', and the durable nodes of my shard elect without me.";
     case 'master-without-slots':
       return 'My master has no slots.';
     case 'cut-off':

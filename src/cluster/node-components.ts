@@ -212,6 +212,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
       lineage,
       group,
       replication.guard,
+      server.shutdown,
       () => openSlots.isImporting || slotMigrations.isAcquiring,
     ),
     placement: new ElectionRanking(context, messenger, lineage),

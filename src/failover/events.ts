@@ -60,7 +60,8 @@ export type HoldReason =
   /** A Cluster replica: `delay` before it may ask for votes, `votes` while it waits for them. */
   | {
       readonly cause: 'own-candidacy';
-      readonly why: 'disabled' | 'master-without-slots' | 'cut-off' | 'delay' | 'expired';
+      readonly why:
+        'disabled' | 'stopping' | 'non-durable' | 'master-without-slots' | 'cut-off' | 'delay' | 'expired';
     }
   | {
       readonly cause: 'own-candidacy';

@@ -22,6 +22,7 @@ import {
   ID_BYTES,
   MODULE_HEAD_BYTES,
   MessageFlag,
+  MoreVedetteFlag,
   VedetteFlag,
   PROTOCOL_VERSION,
   PUBLISH_HEAD_BYTES,
@@ -148,15 +149,16 @@ function readHeader(bytes: Buffer): MessageHeader | string {
     electionPenalty: bytes[HeaderOffset.ownFlags] >> ELECTION_PENALTY_SHIFT,
     isInPreferredZone: (bytes[HeaderOffset.ownFlags] & VedetteFlag.preferredZone) !== 0,
     cannotWrite: (bytes[HeaderOffset.ownFlags] & VedetteFlag.cannotWrite) !== 0,
-    shardElections: shardElectionsIn(bytes[HeaderOffset.ownFlags]),
+    shardElections: shardElectionsIn(bytes[HeaderOffset.ownFlags], bytes[HeaderOffset.moreOwnFlags]),
     isPaused: (messageFlags & MessageFlag.paused) !== 0,
     isForced: (messageFlags & MessageFlag.forceAck) !== 0,
     knowsExtensions: (messageFlags & MessageFlag.extensions) !== 0,
   };
 }
 
-function shardElectionsIn(vedetteFlags: number): MessageHeader['shardElections'] {
+function shardElectionsIn(vedetteFlags: number, moreFlags: number): MessageHeader['shardElections'] {
   if ((vedetteFlags & VedetteFlag.shardElections) === 0) return 'unsupported';
+  if ((moreFlags & MoreVedetteFlag.nonDurable) !== 0) return 'non-durable';
   return (vedetteFlags & VedetteFlag.leadsShard) === 0 ? 'supported' : 'leading';
 }
 

@@ -12,6 +12,7 @@ import {
   HeaderOffset,
   ID_BYTES,
   MessageFlag,
+  MoreVedetteFlag,
   VedetteFlag,
   PROTOCOL_VERSION,
   PUBLISH_HEAD_BYTES,
@@ -100,6 +101,7 @@ function writeHeader(bytes: Buffer, header: MessageHeader): void {
     (header.cannotWrite ? VedetteFlag.cannotWrite : 0) |
     (header.shardElections === 'unsupported' ? 0 : VedetteFlag.shardElections) |
     (header.shardElections === 'leading' ? VedetteFlag.leadsShard : 0);
+  bytes[HeaderOffset.moreOwnFlags] = header.shardElections === 'non-durable' ? MoreVedetteFlag.nonDurable : 0;
 }
 
 function writePayload(bytes: Buffer, body: MessageBody): void {

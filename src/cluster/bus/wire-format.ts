@@ -29,7 +29,8 @@ export const HeaderOffset = {
   flags: 2250,
   state: 2252,
   messageFlags: 2253,
-  /** Vedette's flags, in a byte that Redis neither sets nor reads. */
+  /** Vedette's flags, in two bytes that Redis neither sets nor reads. */
+  moreOwnFlags: 2254,
   ownFlags: 2255,
 } as const;
 
@@ -48,6 +49,7 @@ export const GossipOffset = {
 export const MessageFlag = { paused: 1, forceAck: 2, extensions: 4 } as const;
 
 export const VedetteFlag = { preferredZone: 1, cannotWrite: 2, shardElections: 4, leadsShard: 8 } as const;
+export const MoreVedetteFlag = { nonDurable: 1 } as const;
 /** The upper bits of the header byte `ownFlags` hold the election penalty. */
 export const ELECTION_PENALTY_SHIFT = 4;
 

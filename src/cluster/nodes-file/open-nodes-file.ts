@@ -135,5 +135,5 @@ function announce(
   const zone = values['availability-zone'];
   myself.isInPreferredZone = zone !== '' && zone === values['cluster-preferred-zone'];
   myself.electionPenalty = values['durable-handicap'];
-  myself.neverFailsOver = values['cluster-replica-no-failover'];
+  myself.neverFailsOver = values['cluster-replica-no-failover'] === 'yes';
 }

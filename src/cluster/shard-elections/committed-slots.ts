@@ -100,7 +100,8 @@ export class CommittedSlots {
 
   setElectionMode(isWanted: boolean): void {
     const { view, store, log, values } = this.context;
-    const usesShardElections = isWanted && values['cluster-shard-elections'];
+    const usesShardElections =
+      isWanted && values['cluster-shard-elections'] && values['min-replicas-to-acknowledge'] > 0;
     if (view.usesShardElections === usesShardElections) return;
     view.usesShardElections = usesShardElections;
     store.saveBeforeSending();

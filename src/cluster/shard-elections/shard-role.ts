@@ -18,7 +18,7 @@ import type { SlotOwnership } from '../slot-ownership.js';
 import type { KnownNode } from '../view/node.js';
 import { replicationPortOf } from '../view/ports.js';
 import type { WorkScheduler } from '../work-scheduler.js';
-import { shouldUseShardElections } from './election-mode-switch.js';
+import { hasNonDurableRival, shouldUseShardElections } from './election-mode-switch.js';
 import type { CommittedSlots } from './committed-slots.js';
 import type { ShardEpoch } from './shard-epoch.js';
 
@@ -112,8 +112,7 @@ export class ShardRole {
     const { myself, usesShardElections } = context.view;
     const { group, role } = replication;
     if (sender === myself.master) this.masterOfMasterId = masterId;
-    // A master without shard elections sends no heartbeats, and does not maintain the ownership record.
-    if (sender === myself.master && sender.shardElections === 'unsupported')
+    if (usesShardElections && !group.isLeading && this.endsShardElections(sender))
       this.dependencies.committedSlots.setElectionMode(false);
     if (
       !this.hasStarted ||
@@ -133,6 +132,15 @@ export class ShardRole {
     if (sender === manualFailover.successor || !(hasLeader || isElecting)) this.follow(sender);
   }
 
+  /** A leader is not asked, because it also has to record the change. */
+  private endsShardElections(sender: KnownNode): boolean {
+    const { view } = this.dependencies.context;
+    const isNonDurable = sender.shardElections === 'non-durable';
+    // Such a master sends no heartbeats, and does not maintain the ownership record.
+    if (sender === view.myself.master) return isNonDurable || sender.shardElections === 'unsupported';
+    return isNonDurable && this.isOfShard(sender) && hasNonDurableRival(view);
+  }
+
   roleChanged(): void {
     this.dependencies.shardEpoch.cancel();
     this.publishPromotion = null;
@@ -144,7 +152,9 @@ export class ShardRole {
     const { context, replication, shardEpoch } = this.dependencies;
     const { view, store } = context;
     const { group } = replication;
-    if (!this.hasStarted || !group.isLeading || !replication.mayAppend) return;
+    if (!this.hasStarted) return;
+    if (!group.isEnabled && !view.myself.isMaster) this.dependencies.committedSlots.setElectionMode(false);
+    if (!group.isLeading || !replication.mayAppend) return;
     // A replica that starts without an address of its master campaigns as a master.
     if (view.usesShardElections && !view.myself.isMaster) this.promote();
     if (!view.myself.isMaster) return;
@@ -215,11 +225,11 @@ export class ShardRole {
 
   private observeGroup(): void {
     const { replication, scheduler } = this.dependencies;
-    const { stateName, record } = replication.group;
+    const { isEnabled, stateName, record } = replication.group;
     const links = replication.replicas.list.flatMap(({ memberId, client }) =>
       memberId === null ? [] : client.id,
     );
-    const state = `${stateName} ${record?.term.number} ${record?.members.length} ${links.join()}`;
+    const state = `${isEnabled} ${stateName} ${record?.term.number} ${record?.members.length} ${links.join()}`;
     if (state !== this.groupState) scheduler.wake();
     this.groupState = state;
   }

@@ -15,8 +15,11 @@ export type HealthState = 'alive' | 'suspected' | 'failed';
 /** `handshake`: only the address is known. `member`: the id is known, too. `probe`: see node-rediscovery.ts. */
 export type MembershipState = 'handshake' | 'member' | 'probe';
 
-/** Whether a node has `cluster-shard-elections`. `leading`: it leads a shard that elects by itself. */
-export type ShardElections = 'unsupported' | 'supported' | 'leading';
+/**
+ * Whether a node has `cluster-shard-elections`. `non-durable`: it has the setting, but is not in durable mode. `leading`: it leads a shard
+ * that elects by itself.
+ */
+export type ShardElections = 'unsupported' | 'non-durable' | 'supported' | 'leading';
 
 /** The master and the offset in a node's last message as a replica. */
 export interface ReplicaReport {

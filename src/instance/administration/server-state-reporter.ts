@@ -138,7 +138,7 @@ export class ServerStateReporter {
     const zone = values[this.cluster === null ? 'durable-preferred-zone' : 'cluster-preferred-zone'];
     return {
       in_preferred_zone: zone !== '' && zone === values['availability-zone'],
-      never_fails_over: this.cluster !== null && values['cluster-replica-no-failover'],
+      never_fails_over: this.cluster !== null && values['cluster-replica-no-failover'] === 'yes',
       is_outvoted: this.replication.consistency.isOutvoted,
       leads_by_order: this.replication.group.wasPromotedOnRequest,
       clock_correction_ms: this.server.datasetClock.correctionMs ?? '',

@@ -132,7 +132,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   get configuredPriority(): number {
     const { values } = this.context.server.config;
     if (!this.electsInShard()) return values['replica-priority'];
-    return values['cluster-replica-no-failover'] ? 0 : NODE_PRIORITY;
+    return values['cluster-replica-no-failover'] === 'yes' ? 0 : NODE_PRIORITY;
   }
 
   get isEnabled(): boolean {

@@ -71,8 +71,12 @@ export function readFacts(
     isLogStalled: server.fsyncStall.isStalled,
     isFsyncOverdue: server.fsyncStall.isOverdue,
     usualFsyncMs: server.fsyncStall.usualFsyncMs(nowMs),
-    // A server that is switching over, or whose AOF fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
-    priority: groupFacts.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
+    // A server that is stopping or switching over, or whose AOF fails, does not campaign. Priority 0 tells the other candidates not to wait
+    // for it.
+    priority:
+      server.shutdown.isInProgress || groupFacts.log.isFailing || !sources.mayAppend()
+        ? 0
+        : priorityOf(sources),
     isInPreferredZone:
       zone !== '' &&
       zone === values[groupFacts.electsInShard ? 'cluster-preferred-zone' : 'durable-preferred-zone'],

@@ -15,7 +15,7 @@ export function batchRank(server: Server): number {
   const priority = values['replica-priority'];
   const zone = values['availability-zone'];
   const isNode = server.mode === 'cluster';
-  const mayLead = isNode ? !values['cluster-replica-no-failover'] : priority > 0;
+  const mayLead = isNode ? values['cluster-replica-no-failover'] !== 'yes' : priority > 0;
   // Only sentinels know which zone they prefer.
   const isZoneUnclear = zone !== '' && !isNode && values['durable-election-timeout'] === 0;
   if (hasReaders(server) || !mayLead || isZoneUnclear) return NO_RANK;

@@ -13,9 +13,10 @@ import { MemberAddressSearch } from '../../../src/failover/durable/member-addres
 import { PendingOwnershipTransfer } from '../../../src/cluster/slot-migration/pending-ownership-transfer.js';
 import { SlotOwnership } from '../../../src/cluster/slot-ownership.js';
 import { applyClaims } from '../../../src/cluster/rules/slot-claims.js';
+import { Shutdown } from '../../../src/engine/server/shutdown.js';
 import { NO_EPOCH } from '../../../src/failover/epoch.js';
 import { testMutations, type Mutation } from './mutation.js';
-import { all, patch, patchPrivate, type Patch } from './patch.js';
+import { all, patch, patchGetter, patchPrivate, type Patch } from './patch.js';
 
 const NOTHING = (): void => undefined;
 
@@ -265,5 +266,40 @@ testMutations([
       at(1600, 0, { kind: 'whole-slot-move', slot: MOVED_SLOT, count: 1, target: 'm3' }),
     ]),
     rules: ['one-serving-shard'],
+  },
+  {
+    name: 'a replica campaigns during its shutdown',
+    apply: () => patchGetter(Shutdown, 'isInProgress', () => false),
+    plan: planOf([
+      at(500, 0, { kind: 'command', target: 'r1-2', args: ['CONFIG', 'SET', 'durable-handicap', '1'] }),
+      at(900, 1500, { kind: 'disk-hang', target: 'r1-1', path: 'temp-' }),
+      at(1000, 3000, { kind: 'shutdown', target: 'r1-1', how: 'SHUTDOWN SAVE' }),
+      at(1020, 3000, { kind: 'kill', target: 'm1' }),
+    ]),
+    timings: 6,
+    rules: ['stopping-candidate'],
+  },
+  {
+    name: 'replicas keep shard elections after their durable mode is switched off',
+    apply: () =>
+      patch(
+        CommittedSlots,
+        'setElectionMode',
+        (original) =>
+          function (this: CommittedSlots, isWanted) {
+            if (isWanted) original.call(this, isWanted);
+          },
+      ),
+    plan: planOf([
+      at(500, PERMANENT, { kind: 'kill', target: 'm1' }),
+      at(499, 0, {
+        kind: 'setting',
+        targets: ['r1-1', 'r1-2'],
+        name: 'min-replicas-to-acknowledge',
+        value: '0',
+        gapMs: 0,
+      }),
+    ]),
+    rules: ['liveness'],
   },
 ]);

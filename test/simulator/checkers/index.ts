@@ -56,6 +56,7 @@ import { checkSplitReplies } from './split-replies.js';
 import { checkStalePromotion } from './stale-promotion.js';
 import { checkStalledMaster } from './stalled-master.js';
 import { checkSteadyMaster } from './steady-master.js';
+import { checkStoppingCandidate } from './stopping-candidate.js';
 import { checkStreamPrefix } from './stream-prefix.js';
 import { checkSyncedLog } from './synced-log.js';
 import { checkNoFalseAlarms } from './no-false-alarms.js';
@@ -107,6 +108,7 @@ export function installCheckers(scene: Scene): void {
   checkRecoveryFromLog(scene);
   checkRecoveryFromSnapshot(scene);
   checkCleanShutdown(scene);
+  checkStoppingCandidate(scene);
   checkSyncedLog(scene);
   checkLogPosition(scene);
   checkReturnedData(scene);

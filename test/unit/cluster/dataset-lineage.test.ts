@@ -115,6 +115,14 @@ describe('a replica that moved to another shard and has not synchronised', () =>
     expect(cluster.claimants(0)).toEqual(['r3-1']);
   });
 
+  it("never wins with Valkey's cluster-replica-no-failover if-empty", () => {
+    const cluster = given(['cluster-replica-no-failover if-empty', 'cluster-replica-priority 5']);
+    for (const name of ['r1-1', 'm1']) cluster.kill(name);
+    cluster.advance(20_000);
+    expect(cluster.claimants(0)).toEqual([]);
+    expect(cluster.cluster('r3-1').actions.reasonNotFailingOver).toContain('has no data of its shard');
+  });
+
   it('drops the keys of its former shard when it takes over', () => {
     const cluster = given();
     cluster.kill('m1');

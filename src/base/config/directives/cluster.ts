@@ -1,7 +1,6 @@
 /** Directives of cluster mode. */
 
-import type { DirectiveTable } from '../directive.js';
-import { withoutNewerValues } from '../unsupported-directives.js';
+import { refused, type Directive, type DirectiveTable } from '../directive.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
 const MAX_HOSTNAME_LENGTH = 255;
@@ -23,6 +22,18 @@ function checkNodeName(value: string): string | null {
 /** Accepts an address or a host name. The cluster bus has 46 bytes for it. */
 function checkAnnouncedAddress(value: string): string | null {
   return /^[0-9A-Za-z.:_%-]{0,45}$/.test(value) ? null : 'Announced address contained invalid character';
+}
+
+/** `if-empty` is Valkey's third value. Other words get the error of Redis, which has two. */
+function noFailover(): Directive<'yes' | 'no' | 'if-empty'> {
+  const { type, ...directive } = choice(['yes', 'no', 'if-empty'], 'no', {
+    alias: 'cluster-slave-no-failover',
+  });
+  const parse: typeof type.parse = (args, context) => {
+    const parsed = type.parse(args, context);
+    return 'value' in parsed ? parsed : refused("argument must be 'yes' or 'no'");
+  };
+  return { ...directive, type: { ...type, isChoice: false, parse } };
 }
 
 export const clusterDirectives = {
@@ -57,11 +68,7 @@ export const clusterDirectives = {
     max: INT_MAX,
     alias: 'cluster-slave-validity-factor',
   }),
-  'cluster-replica-no-failover': withoutNewerValues(
-    yesNo(false, { alias: 'cluster-slave-no-failover' }),
-    ['if-empty'],
-    "set 'yes' or 'no'",
-  ),
+  'cluster-replica-no-failover': noFailover(),
   'cluster-migration-barrier': integer({ default: 1, min: 0, max: INT_MAX }),
   'cluster-allow-replica-migration': yesNo(true),
   'cluster-require-full-coverage': yesNo(true),

@@ -94,6 +94,7 @@ const valkeyOnly = {
   'cluster-config-save-behavior': choice(['sync', 'best-effort'], 'sync', none),
   'cluster-manual-failover-timeout': number(5000, 1, INT_MAX),
   'cluster-message-gossip-perc': number(10, 1, 100, hidden),
+  'cluster-replica-priority': number(0, 0, INT_MAX, hidden),
   'cluster-slot-migration-log-max-len': number(1000, 0, SAFE_MAX),
   'debug-context': optionalText(hidden),
   'dual-channel-replication-enabled': yesNo(false, none),

@@ -38,7 +38,6 @@ function errorOf(text: string, rest: Parameters<typeof load>[1] = {}): ConfigFil
 it.each([
   ['rdbcompression LZ4', "set 'yes' at the source"],
   ['rdbcompression zstd', "set 'yes' at the source"],
-  ['cluster-replica-no-failover if-empty', "set 'yes' or 'no'"],
   ['role reader ~* +@read', 'as a selector'],
   ['repl-compression lz4', 'remove the line'],
 ])('the line `%s` of Valkey 9.2 is refused with its replacement', (line, step) => {

@@ -239,3 +239,57 @@ describe('a shard of two', () => {
     expect(world.call('r1-1', 'INCR', KEY)).toBe(2);
   });
 });
+
+describe('a shard whose durable mode is being switched off', () => {
+  const switchOff = (world: ClusterWorld, name: string): void =>
+    expect(world.call(name, 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 0)).toBe('OK');
+  const mastersOf = (world: ClusterWorld): string[] =>
+    world.claimants(SLOT).filter((name) => world.names.includes(name));
+
+  it.each([
+    [['r1-1', 'r1-2'], 0],
+    [['r1-1', 'r1-2'], 3000],
+    [['r1-1'], 0],
+    [['r1-1'], 3000],
+    [['m1', 'r1-1'], 0],
+  ])("fails over by Redis's rules if that has reached %j, %i ms before the master dies", (names, delayMs) => {
+    const { world } = new Shards(3);
+    for (const name of names) switchOff(world, name);
+    world.advance(delayMs);
+    world.kill('m1');
+    world.until(() => mastersOf(world).length > 0, 20_000);
+    const [successor] = mastersOf(world);
+    // A durable successor would wait for a durable replica.
+    switchOff(world, successor);
+    world.advance(1000);
+    expect(world.call(successor, 'INCR', KEY)).toBe(2);
+    world.restart('m1');
+    world.advance(5000);
+    expect(mastersOf(world)).toEqual([successor]);
+    for (const name of shard(1)) switchOff(world, name);
+    world.untilReady(20_000);
+    expect(world.call(successor, 'INCR', KEY)).toBe(3);
+  });
+
+  it('elects by itself again when the mode is switched on again', () => {
+    const shards = new Shards(3);
+    const { world } = shards;
+    switchOff(world, 'r1-1');
+    world.advance(3000);
+    expect(shards.electing.filter((name) => shard(1).includes(name))).toEqual([]);
+    world.call('r1-1', 'CONFIG', 'SET', 'min-replicas-to-acknowledge', 1);
+    world.advance(5000);
+    expect(shards.electing).toEqual(world.names);
+  });
+
+  it('keeps a further replica without durable mode from replacing three durable nodes', () => {
+    const world = ClusterWorld.of(3, 3, DIRECTIVES, { latency: 1 });
+    world.advance(2000);
+    switchOff(world, 'r1-3');
+    world.advance(5000);
+    for (const name of ['m1', 'r1-1']) world.kill(name);
+    world.advance(10_000);
+    expect(mastersOf(world)).toEqual([]);
+    expect(world.call('r1-3', 'CLUSTER', 'INFO')).toContain('elect without me');
+  });
+});
