@@ -94,7 +94,6 @@ export class Snapshots {
   }
 
   versionFor(reader: Reader): WritableRdbVersion | UnwritableData {
-    this.server.catchUp();
     const found = newestExtendedKey(this.server.keyspace);
     return found === null ? this.classicVersion : versionOfKey(found, reader);
   }
@@ -117,7 +116,6 @@ export class Snapshots {
     purpose: 'transfer' | 'base' | 'file',
   ): SnapshotFrame {
     const { server } = this;
-    server.catchUp();
     const aux = auxFields({
       redisVersion: REDIS_VERSION,
       nowMs: server.platform.clock.nowMs(),
@@ -149,7 +147,6 @@ export class Snapshots {
     backLengths = configuredBackLengths(this.server.config),
   ): SnapshotWalk {
     const { keyspace, platform } = this.server;
-    this.server.catchUp();
     this.fingerprintWalk?.abort();
     const walk = new SnapshotWalk(
       keyspace,

@@ -247,8 +247,6 @@ export class Server {
   private commandsBeforeTurn = 0;
   private evictedBeforeTurn = 0;
   private expiryTimer: Timer | null = null;
-  /** Executes the writes that a replica has only logged so far; null without any. See {@link catchUp}. */
-  deferredWork: (() => void) | null = null;
   private cronRuns = 0;
   readonly listeners: Listener[] = [];
 
@@ -379,11 +377,6 @@ export class Server {
     this.commandsBeforeTurn = this.statistics.totalCommandsProcessed;
   }
 
-  /** Brings the dataset up to the replication offset. Called between two commands, before anything reads the dataset. */
-  catchUp(): void {
-    if (this.deferredWork !== null) this.deferredWork();
-  }
-
   /** The output is written at the end of this turn. */
   scheduleFlush(client: Client): void {
     this.flushList.push(client);
@@ -509,7 +502,6 @@ export class Server {
       return;
     }
     this.beginTurn();
-    this.catchUp();
     const beganMs = this.platform.clock.monotonicMs();
     this.cronRuns++;
     const { nowMs } = this;

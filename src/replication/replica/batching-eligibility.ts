@@ -18,18 +18,10 @@ export function batchRank(server: Server): number {
   const mayLead = isNode ? values['cluster-replica-no-failover'] !== 'yes' : priority > 0;
   // Only sentinels know which zone they prefer.
   const isZoneUnclear = zone !== '' && !isNode && values['durable-election-timeout'] === 0;
-  if (hasReaders(server) || !mayLead || isZoneUnclear) return NO_RANK;
+  const hasReaders = server.steadyNowMs - server.dispatcher.dataUsedAtMs < LONG_ABSENCE_MS;
+  if (hasReaders || !mayLead || isZoneUnclear) return NO_RANK;
   const isPreferred =
     zone !== '' && zone === (isNode ? values['cluster-preferred-zone'] : values['durable-preferred-zone']);
   const position = 2 * (isNode ? 0 : priority) + (isPreferred ? 0 : 1);
   return position * (MAX_ELECTION_PENALTY + 1) + values['durable-handicap'];
-}
-
-/** Whether somebody could notice that writes are executed later than they arrive (deferred-writes.ts). */
-export function isObserved(server: Server): boolean {
-  return hasReaders(server) || server.monitors.size > 0 || !server.config.values['replica-read-only'];
-}
-
-function hasReaders({ dispatcher, steadyNowMs }: Server): boolean {
-  return steadyNowMs - dispatcher.dataUsedAtMs < LONG_ABSENCE_MS;
 }

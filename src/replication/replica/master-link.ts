@@ -22,7 +22,6 @@ import type { Rewind } from '../rewind/rewind.js';
 import { Acknowledger, type AcknowledgingMember } from './acknowledger.js';
 import { ConnectionAttempts } from './connection-attempts.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
-import { isObserved } from './batching-eligibility.js';
 import { LinkHandler } from './link-handler.js';
 import { release, STATE_NAMES, type LinkState } from './link-state.js';
 import { QUICK_RETRY_MS } from './retry-schedule.js';
@@ -531,7 +530,6 @@ export class MasterLink {
   private pacerOf(state: LinkState & { kind: 'connected' }): StreamPacer {
     return {
       mayYield: () => this.isUp && this.owner.member.hasDurableMaster,
-      mayDefer: () => this.isUp && this.owner.member.hasDurableMaster && !isObserved(this.server),
       onYield: () => {
         this.lastIoMs = this.server.steadyClock.nowMs();
         // While a spool is draining it buffers the stream, and has its own limit.

@@ -5,7 +5,6 @@
  * to this replica's own backlog, so that offsets are the same along a chain of replicas. The stream waits while a script is
  * suspended and while a large value is read in slices. Commands of the stream get no replies; REPLCONF GETACK makes the
  * replica send an acknowledgement. The applied offset does not pass a command at which the replica stops (replay-error-monitor.ts).
- * In a durable group a short write counts as applied once it is logged (deferred-writes.ts).
  */
 import type { Connection } from '../../base/platform/platform.js';
 import { Decoded } from '../../base/resp/request-decoder.js';
@@ -22,7 +21,6 @@ import {
 import type { Server } from '../../engine/server/server.js';
 import { advance, type Offset } from '../ids-and-offsets.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
-import { DeferredWrites } from './deferred-writes.js';
 import { DiskErrorWritePolicy } from './disk-error-write-policy.js';
 
 const NOTHING = Buffer.alloc(0);
@@ -44,8 +42,6 @@ export interface StreamPacer {
    * acknowledgements.
    */
   mayYield(): boolean;
-  /** Short writes may be executed after their acknowledgement. */
-  mayDefer(): boolean;
   /** The rest of the received bytes waits for the next turn. */
   onYield(): void;
   /** The bytes left at the last yield have been applied, or wait for something else. */
@@ -56,8 +52,7 @@ export class StreamApplier {
   pacer: StreamPacer | null = null;
   /** Represents the master in CLIENT LIST and executes its commands. */
   readonly client: Client;
-  /** The offset from which the decoder's count of bytes begins. Deferred writes do not pass the decoder, and so move it. */
-  private startOffset: Offset;
+  private readonly startOffset: Offset;
   private applied: Offset;
   private received: Offset;
   /** Received bytes that were not applied, because a command or a transaction is incomplete or waits. */
@@ -67,7 +62,6 @@ export class StreamApplier {
   private hasYielded = false;
   private readonly stopWaiting: () => void;
   private readonly unpersisted: DiskErrorWritePolicy;
-  private readonly deferred: DeferredWrites;
   private readonly watch: ReplayErrorMonitor;
   /** The applied offset before the command of the stream that is suspended; null without one. */
   private beforeSuspended: Offset | null = null;
@@ -91,7 +85,6 @@ export class StreamApplier {
     server.clients.register(this.client);
     this.watch = new ReplayErrorMonitor(this.client, owner);
     this.unpersisted = new DiskErrorWritePolicy(server);
-    this.deferred = new DeferredWrites(this.client, stream.barriers, () => this.stopIfBatchFailed());
     // The stream continues in a separate turn, because its commands must not join the unit of the command that ends the pause.
     this.stopWaiting = server.pause.onRelease(() => {
       if (!server.pause.holdsStream) server.platform.timers.after(0, () => this.resume());
@@ -132,31 +125,6 @@ export class StreamApplier {
 
   /** The chunk may be reused when this method returns. */
   feed(chunk: Buffer): void {
-    if (this.closed) return;
-    this.server.beginTurn();
-    const deferredBytes = this.defer(chunk);
-    if (deferredBytes === 0) this.apply(chunk);
-    else if (deferredBytes < chunk.length) this.apply(chunk.subarray(deferredBytes));
-    else if (this.deferred.isFull) this.deferred.execute();
-  }
-
-  /** Returns the number of bytes that were logged without being executed (deferred-writes.ts). */
-  private defer(chunk: Buffer): number {
-    const { server, client } = this;
-    const isIdle = this.received === this.applied && !this.isWaiting && server.propagation.isEmpty;
-    if (!isIdle || !this.unpersisted.isDiskWritable || this.pacer?.mayDefer() !== true) return 0;
-    const bytes = this.deferred.accept(chunk, this.applied);
-    if (bytes === 0) return 0;
-    this.startOffset = advance(this.startOffset, bytes);
-    this.received = this.applied = advance(this.applied, bytes);
-    server.statistics.totalNetReplicationInputBytes += bytes;
-    client.lastInteractionMs = server.steadyNowMs;
-    this.stream.appendRaw(chunk, 0, bytes);
-    return bytes;
-  }
-
-  private apply(chunk: Buffer): void {
-    this.deferred.execute();
     const { fittingBytes } = this.client.decoder;
     if (chunk.length <= fittingBytes) return this.receive(chunk);
     this.receive(chunk.subarray(0, fittingBytes));
@@ -168,6 +136,7 @@ export class StreamApplier {
     const { server, client } = this;
     this.received = advance(this.received, chunk.length);
     server.statistics.totalNetReplicationInputBytes += chunk.length;
+    server.beginTurn();
     client.lastInteractionMs = server.steadyNowMs;
     const appliedBefore = this.applied;
     server.stalls.recordBulkBytes(this.received - this.applied);
@@ -200,7 +169,6 @@ export class StreamApplier {
    */
   finish(): void {
     const { server, client } = this;
-    this.deferred.execute();
     for (let waiting = client.postponed; waiting !== null && !client.closed; waiting = client.postponed) {
       server.longArguments.finish(client);
       this.resume();
@@ -214,7 +182,6 @@ export class StreamApplier {
 
   /** Bytes that were not applied are dropped, because the next link requests them again. */
   close(): void {
-    this.deferred.close();
     if (this.closed) return;
     this.closed = true;
     this.stopWaiting();
@@ -284,11 +251,6 @@ export class StreamApplier {
     watch.restoreDatabase();
     // The applied offset includes a suspended command.
     this.owner.onStopped(watch.failure, watch.hasChangedData || this.beforeSuspended !== null);
-  }
-
-  /** Stops after a failed deferred write. The offset has already passed that command, so the dataset belongs to no offset. */
-  private stopIfBatchFailed(): void {
-    if (this.watch.failure !== null) this.owner.onStopped(this.watch.failure, true);
   }
 
   /** Executes the postponed command, or else the next one. Returns false if there is none, or if it has to wait. */

@@ -34,7 +34,7 @@ export function checkLogPosition(scene: Scene): void {
     const { role, history } = replication;
     // The dataset does not come from the log any more: a master has written, or a replica loads a snapshot.
     if (role === null ? history.unchangedPosition === null : role.progress !== null) resuming.delete(name);
-    if (role?.link.isUp !== true || !resuming.has(name) || server.deferredWork !== null) return;
+    if (role?.link.isUp !== true || !resuming.has(name)) return;
     const { address, port } = masterOf(service);
     const master = scene.dataServers.find(({ member }) => member.address === address && member.port === port);
     if (master === undefined || !master.service.server.propagation.isEmpty) return;

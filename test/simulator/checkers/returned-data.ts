@@ -64,5 +64,5 @@ function watchEndedSessions(scene: Scene): ReadonlySet<string> {
 }
 
 function isIdle({ server }: DataService): boolean {
-  return server.propagation.isEmpty && !server.suspension.isActive && server.deferredWork === null;
+  return server.propagation.isEmpty && !server.suspension.isActive;
 }

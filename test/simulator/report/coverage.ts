@@ -88,10 +88,6 @@ export function countCoverage(scene: Scene): Coverage {
 }
 
 function countOperatorsWork(scene: Scene, count: (name: string) => void): void {
-  scene.on('fault', () => {
-    if (scene.dataServers.some(({ service }) => service.server.deferredWork !== null))
-      count('faults while a replica has deferred writes');
-  });
   scene.on('log: failed sync', () => count('failed fsyncs of an AOF'));
   scene.on('fault', (fault) => {
     if (fault.kind === 'outage') count(`outages: ${fault.how}`);

@@ -169,9 +169,6 @@ export class Scene extends EventEmitter<SceneEvents> {
     servedWorld: ServedWorld | null = null,
   ) {
     super();
-    // Checkers then see the writes that a replica has only logged. It runs no further, so that changes nothing.
-    this.on('ending', ({ dataService }) => dataService?.server.catchUp());
-    this.on('settled', () => this.dataServers.forEach(({ service }) => service.server.catchUp()));
     this.on('ending', ({ name }, how) => {
       if (how === 'replacement') this.emit('files-lost', name, 'all');
     });

@@ -181,8 +181,6 @@ export class ServedInjection extends Injection {
   }
 
   private cutPower(machine: WatchedMachine, torn: boolean): Undo {
-    // The ground truth reads the dataset, which must have all that the server has acknowledged.
-    this.world.serverOf(machine.name)?.server.catchUp();
     this.group.recordPowerLoss(machine);
     return this.keepDown(machine.name, () => this.world.losePower(machine.name, torn));
   }

@@ -21,12 +21,7 @@ export class WriteCopies {
 
   /** Whether the server has the write, or could load it at its next start. */
   isAt(server: SimulatedMember, { key }: Write): boolean {
-    if (hasLoaded(server)) {
-      const { keyspace, deferredWork } = server.dataService!.server;
-      if (keyspace.databases[0].exists(key)) return true;
-      // A replica may have logged the write without executing it.
-      if (deferredWork === null) return false;
-    }
+    if (hasLoaded(server)) return server.dataService!.server.keyspace.databases[0].exists(key);
     return this.keysBelow(server.host.name, logDirectoryOf(server), []).has(key);
   }
 

@@ -94,7 +94,6 @@ export class Dispatcher {
    * @param named the entry for the command's name in the table
    */
   process(client: Client, request: Request, named = this.server.commands.findRequested(request)): void {
-    this.server.catchUp();
     const { session } = client;
     if (session !== null) {
       if (!session.beginCommand(request, named)) return;
@@ -146,7 +145,7 @@ export class Dispatcher {
   }
 
   /** Counts the MULTI or EXEC of a transaction whose commands are executed without a queue. */
-  countImplied(client: Client, command: Command): void {
+  private countImplied(client: Client, command: Command): void {
     client.command = command;
     this.count(client, command, client.reply.errorCount);
   }
