@@ -74,7 +74,7 @@ export const LINES = {
     'aof-resume-replication':
       '[resynchronize partially](persistence.md#after-a-restart) after loading the AOF',
     'cluster-down-when-refused': '[replace a dead master immediately](failover.md#a-dead-master)',
-    'cluster-election-delay': '`fast`: [elect without a delay](failover.md#elect-without-a-delay)',
+    'cluster-election-delay': '[`standard`](failover.md#elect-without-a-delay) waits as Redis does',
     'cluster-bus-secrets':
       'comma-separated random secrets; the bus admits only nodes that [prove one of them](security.md#the-cluster-bus)',
     'cluster-bus-secrets-optional':

@@ -29,6 +29,9 @@ import { flagBits } from './view/node-flags.js';
 import type { WorkScheduler } from './work-scheduler.js';
 import type { FsyncStall } from '../engine/server/fsync-stall.js';
 
+type VoteRequestFlags = Pick<MessageHeader, 'isForced' | 'isRepeated'>;
+
+const NO_VOTE_REQUEST: VoteRequestFlags = { isForced: false, isRepeated: false };
 const NOBODY: ReadonlySet<NodeId> = new Set();
 /** See {@link BusMessageSender.broadcastPongSoon}. */
 const BROADCAST_INTERVAL_MS = 50;
@@ -97,7 +100,7 @@ export class BusMessageSender {
     suspicions.pingPending(node);
     const isHandshake = node.membership === 'handshake';
     if (isHandshake) node.lastMeetMs = Infinity;
-    this.send([link], body, false, () => {
+    this.send([link], body, NO_VOTE_REQUEST, () => {
       // Only the first unanswered PING counts for the suspicion.
       if (isFirst) suspicions.pingSent(node);
       if (isHandshake && node.membership === 'handshake') node.lastMeetMs = context.nowMs;
@@ -158,9 +161,9 @@ export class BusMessageSender {
   }
 
   /** @param except masters that have voted already */
-  requestVotes(isForced: boolean, except: ReadonlySet<NodeId> = NOBODY): void {
+  requestVotes(flags: VoteRequestFlags, except: ReadonlySet<NodeId> = NOBODY): void {
     const links = this.linksToMembers(({ id }) => !except.has(id));
-    this.send(links, { type: 'auth-req' }, isForced);
+    this.send(links, { type: 'auth-req' }, flags);
   }
 
   vote(candidate: KnownNode): void {
@@ -224,14 +227,14 @@ export class BusMessageSender {
   private send(
     links: readonly BusLink[],
     body: MessageBody,
-    isForced = false,
+    flags = NO_VOTE_REQUEST,
     onSent: () => void = () => undefined,
   ): void {
     if (links.length === 0) return;
     const { context, bus, buffers } = this.dependencies;
     const isLong = 'message' in body && body.message.length >= buffers.minSharedBytes;
     const shared = isLong ? SharedBuffer.allocate(buffers, lengthWithoutExtensions(body)) : null;
-    const bytes = encodeMessage({ header: this.header(body, isForced), body }, shared?.bytes);
+    const bytes = encodeMessage({ header: this.header(body, flags), body }, shared?.bytes);
     for (let count = links.length; count > 0; count--) this.sent.count(body.type);
     const write = (): void => {
       for (const link of links) bus.send(link, bytes, shared);
@@ -260,7 +263,7 @@ export class BusMessageSender {
       : 'supported';
   }
 
-  private header(body: MessageBody, isForced: boolean): MessageHeader {
+  private header(body: MessageBody, { isForced, isRepeated }: VoteRequestFlags): MessageHeader {
     const { context, lineage } = this.dependencies;
     const { view, values } = context;
     const { myself } = view;
@@ -284,6 +287,7 @@ export class BusMessageSender {
       shardElections: this.shardElections,
       isPaused: view.isPausedForFailover,
       isForced,
+      isRepeated,
       knowsExtensions: 'extensions' in body,
     };
   }

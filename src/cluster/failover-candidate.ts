@@ -22,6 +22,7 @@ import type { LocalRole } from './local-role.js';
 import type { SlotOwnership } from './slot-ownership.js';
 import type { ElectionRanking } from './election-ranking.js';
 import { maxConfigEpoch } from './rules/slot-claims.js';
+import { isResponding } from './rules/voting.js';
 import { VOTE_SUBJECT } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';
 import type { ShardRole } from './shard-elections/shard-role.js';
@@ -233,6 +234,11 @@ export class FailoverCandidate {
    */
   private seekVotes(master: KnownNode, isManual: boolean, openEpoch: Epoch | null): number | null {
     const { context, election, manualFailover, consent, group } = this.dependencies;
+    // Stock masters would grant the request, so it is not even sent.
+    if (this.isRepetition(master) && isResponding(master, context.nowMs, context.nodeTimeoutMs)) {
+      this.publishBlocker(master, { cause: 'own-candidacy', why: 'master-responds' });
+      return master.pongReceivedMs + context.nodeTimeoutMs;
+    }
     if (!isManual && group.promisedOtherForMs < RIVAL_GRACE_MS) {
       const retryAtMs = context.nowMs + Math.ceil(RIVAL_GRACE_MS - group.promisedOtherForMs);
       election.candidacy.deferUntil(retryAtMs);
@@ -268,6 +274,16 @@ export class FailoverCandidate {
     }
   }
 
+  /**
+   * Whether the next request follows a failed one, and could replace a master that has recovered and taken writes meanwhile. A durable group
+   * loses none, and a master that has lost its data has to be replaced although it responds.
+   */
+  private isRepetition(master: KnownNode): boolean {
+    const { election, group, fitness, manualFailover } = this.dependencies;
+    const isNeededAnyway = manualFailover.isReady || group.record !== null || fitness.isUnfit(master);
+    return election.candidacy.epoch !== null && !isNeededAnyway;
+  }
+
   /** Retry soon if the master's machine is silent, because the other members may notice that slightly later than this one. */
   private nextConsentRequestMs(): number {
     const {
@@ -285,12 +301,12 @@ export class FailoverCandidate {
     // Some voters may not have received the FAIL message yet. Resending it on the same connection makes it arrive before the vote request.
     // An old FAIL is not resent, because the voters may have newer information.
     const isFast = this.isFast(master);
-    const isForced = this.isForced(master);
-    if (isFast && !isForced && nowMs - master.failedAtMs < context.nodeTimeoutMs)
+    const flags = { isForced: this.isForced(master), isRepeated: this.isRepetition(master) };
+    if (isFast && !flags.isForced && nowMs - master.failedAtMs < context.nodeTimeoutMs)
       messenger.broadcastFail(master);
     if (openEpoch !== null) {
       candidacy.onVotesRequested(openEpoch, nowMs);
-      messenger.requestVotes(isForced, candidacy.voters);
+      messenger.requestVotes(flags, candidacy.voters);
       return true;
     }
     // The replica spends its own vote for this epoch, although replicas cannot vote. Otherwise it could vote in the same epoch after its
@@ -304,9 +320,9 @@ export class FailoverCandidate {
     log.notice(`Starting a failover election for epoch ${epoch}.`);
     // The request may be sent before the epoch is on disk. After a crash this node is a replica, which has no vote, and the masters that
     // voted for it vote for nobody else in this epoch.
-    if (isFast) messenger.requestVotes(isForced);
+    if (isFast) messenger.requestVotes(flags);
     store.saveBeforeSending();
-    if (!isFast) messenger.requestVotes(isForced);
+    if (!isFast) messenger.requestVotes(flags);
     const others = [...master.replicas].filter((replica) => replica !== view.myself);
     const offsets = others.map(({ id, replicationOffset }) => `; ${id} has ${replicationOffset}`);
     const reasons = `its offset is ${this.dependencies.lineage.offset}${offsets.join('')}`;

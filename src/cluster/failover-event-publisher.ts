@@ -223,6 +223,8 @@ function describeWait(reason: HoldReason & { cause: 'own-candidacy' }): string {
       return "I have 'min-replicas-to-acknowledge 0', and the durable nodes of my shard elect without me.";
     case 'master-without-slots':
       return 'My master has no slots.';
+    case 'master-responds':
+      return 'My master responds again, so I do not repeat my request for votes.';
     case 'cut-off':
       return 'I reach too few masters to win, and leave their votes to the other replicas.';
     case 'delay':

@@ -21,6 +21,7 @@ export class FailoverVoter {
       configEpoch: header.configEpoch,
       slots: header.slots,
       isForced: header.isForced,
+      isRepeated: header.isRepeated,
       mayRepeatRequest: values['cluster-election-delay'] === 'fast' && !header.isForced,
     };
     const denial = decideVote(view, request, nowMs, nodeTimeoutMs);

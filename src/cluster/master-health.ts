@@ -68,7 +68,7 @@ export class MasterHealth {
     return this.hasFailed(master) || this.isUnfit(master) ? 'master-failed' : 'master-lost';
   }
 
-  private isUnfit(master: KnownNode): boolean {
+  isUnfit(master: KnownNode): boolean {
     return (
       this.guard.isRefusing ||
       // Masters that run Redis never suspect a node without an address.

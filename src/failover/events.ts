@@ -61,7 +61,14 @@ export type HoldReason =
   | {
       readonly cause: 'own-candidacy';
       readonly why:
-        'disabled' | 'stopping' | 'non-durable' | 'master-without-slots' | 'cut-off' | 'delay' | 'expired';
+        | 'disabled'
+        | 'stopping'
+        | 'non-durable'
+        | 'master-without-slots'
+        | 'master-responds'
+        | 'cut-off'
+        | 'delay'
+        | 'expired';
     }
   | {
       readonly cause: 'own-candidacy';

@@ -101,7 +101,9 @@ function writeHeader(bytes: Buffer, header: MessageHeader): void {
     (header.cannotWrite ? VedetteFlag.cannotWrite : 0) |
     (header.shardElections === 'unsupported' ? 0 : VedetteFlag.shardElections) |
     (header.shardElections === 'leading' ? VedetteFlag.leadsShard : 0);
-  bytes[HeaderOffset.moreOwnFlags] = header.shardElections === 'non-durable' ? MoreVedetteFlag.nonDurable : 0;
+  bytes[HeaderOffset.moreOwnFlags] =
+    (header.shardElections === 'non-durable' ? MoreVedetteFlag.nonDurable : 0) |
+    (header.isRepeated ? MoreVedetteFlag.repeatedRequest : 0);
 }
 
 function writePayload(bytes: Buffer, body: MessageBody): void {

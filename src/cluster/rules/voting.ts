@@ -20,6 +20,8 @@ export interface VoteRequest {
   readonly slots: Uint8Array;
   /** A manual failover: the candidate's master need not have failed. */
   readonly isForced: boolean;
+  /** The candidate has asked before. Its master may have recovered since then, and have writes that it lacks. */
+  readonly isRepeated: boolean;
   /**
    * With `cluster-election-delay fast` the candidate may repeat its request immediately, and gets the same vote again or, in a newer epoch,
    * a new one. Redis makes it wait so that the winner of an election can announce itself, but a replica that asks again has not won.
@@ -63,6 +65,7 @@ export function decideVote(
   if (candidate.isMaster) return { why: 'candidate-is-master' };
   if (master === null) return { why: 'unknown-master' };
   if (master.health !== 'failed' && !request.isForced) return { why: 'master-is-up' };
+  if (request.isRepeated && isResponding(master, nowMs, nodeTimeoutMs)) return { why: 'master-is-up' };
   const waitMs = waitAfterVoteMs(master, request, nowMs, nodeTimeoutMs);
   if (waitMs > 0) return { why: 'voted-lately', forMs: waitMs };
   const claimed = new SlotSet(request.slots).difference(view.unclaimed);
@@ -76,6 +79,15 @@ export function decideVote(
   }
   master.lastVote = { candidate, epoch, atMs: nowMs };
   return null;
+}
+
+/** Whether a master answers this node, although its FAIL mark may last for twice the node timeout. */
+export function isResponding(
+  { pingSentMs, pongReceivedMs, failedAtMs }: KnownNode,
+  nowMs: number,
+  nodeTimeoutMs: number,
+): boolean {
+  return nowMs - pongReceivedMs < nodeTimeoutMs && (pingSentMs === 0 || pongReceivedMs > failedAtMs);
 }
 
 /** How long to wait before voting for another replica of the same master, so that the last winner can announce itself. */

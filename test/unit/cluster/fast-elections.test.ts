@@ -1,8 +1,7 @@
-/** Elections with `cluster-election-delay fast`: how soon they end, who wins, and what happens to divided votes. */
-import { describe, expect, it } from 'vitest';
+/** Elections without Redis's delay: how soon they end, who wins, and what happens to divided votes. */
+import { describe, expect, it, vi } from 'vitest';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
-const FAST = ['cluster-election-delay fast'];
 const TIMEOUT_MS = 1000;
 /** A write of nodes.conf takes up to 5 ms in these worlds, and a message 1 ms. */
 const CONDITIONS = { latency: 1, syncLatency: { minMs: 1, maxMs: 5 } };
@@ -19,20 +18,20 @@ function replacementMs(cluster: ClusterWorld, masters: number, dead: readonly st
 describe('a fast election', () => {
   it('ends within 50 ms after the node timeout', () => {
     for (const replicas of [1, 2, 3]) {
-      const cluster = ClusterWorld.of(3, replicas, FAST, CONDITIONS);
+      const cluster = ClusterWorld.of(3, replicas, [], CONDITIONS);
       expect(replacementMs(cluster, 3, ['m2'])).toBeLessThan(50);
       expect(cluster.winners().size).toBe(1);
     }
   });
 
   it('does not wait for a replica that died together with its master', () => {
-    const cluster = ClusterWorld.of(3, 2, FAST, CONDITIONS);
+    const cluster = ClusterWorld.of(3, 2, [], CONDITIONS);
     cluster.kill('r2-1');
     expect(replacementMs(cluster, 3, ['m2'])).toBeLessThan(50);
   });
 
   it('waits only a short time for a replica that does not answer', () => {
-    const cluster = ClusterWorld.of(3, 2, FAST, CONDITIONS);
+    const cluster = ClusterWorld.of(3, 2, [], CONDITIONS);
     cluster.kill('m2');
     cluster.advance(TIMEOUT_MS - 50);
     cluster.virtualWorld.network.partition(['r2-1']);
@@ -44,7 +43,7 @@ describe('a fast election', () => {
 
   it('is won by the replica with the most data', () => {
     for (let seed = 1; seed <= 4; seed++) {
-      const cluster = ClusterWorld.of(3, 3, FAST, { ...CONDITIONS, seed });
+      const cluster = ClusterWorld.of(3, 3, [], { ...CONDITIONS, seed });
       const best = `r3-${1 + (seed % 3)}`;
       const others = ['r3-1', 'r3-2', 'r3-3'].filter((name) => name !== best);
       cluster.virtualWorld.network.partition(others, ['m3']);
@@ -58,14 +57,14 @@ describe('a fast election', () => {
 
   it('of each of three masters that die together ends within 300 ms after the node timeout', () => {
     for (let seed = 1; seed <= 4; seed++) {
-      const cluster = ClusterWorld.of(7, 1, FAST, { ...CONDITIONS, seed });
+      const cluster = ClusterWorld.of(7, 1, [], { ...CONDITIONS, seed });
       expect(replacementMs(cluster, 7, ['m2', 'm5', 'm6'])).toBeLessThan(300);
       for (const winners of cluster.winners().values()) expect(winners.size).toBe(1);
     }
   });
 
   it('is won after a repetition if the voters did not get the first request', () => {
-    const cluster = ClusterWorld.of(3, 1, FAST, CONDITIONS);
+    const cluster = ClusterWorld.of(3, 1, [], CONDITIONS);
     cluster.kill('m1');
     cluster.until(() => cluster.eventsOf('attempt-started').length > 0);
     cluster.isolate('r1-1');
@@ -80,7 +79,7 @@ describe('a fast election', () => {
     ['do not hear each other', null, 30 * TIMEOUT_MS],
   ])('ends although two replicas that %s have one voter each', (_name, delayMs, limitMs) => {
     for (let seed = 1; seed <= 4; seed++) {
-      const cluster = ClusterWorld.of(3, 2, FAST, { ...CONDITIONS, seed });
+      const cluster = ClusterWorld.of(3, 2, [], { ...CONDITIONS, seed });
       const { network } = cluster.virtualWorld;
       cluster.kill('m1');
       cluster.advance(TIMEOUT_MS - 100);
@@ -96,4 +95,68 @@ describe('a fast election', () => {
       cluster.until(() => cluster.claimants(0).length === 1, limitMs);
     }
   });
+});
+
+describe('a master that recovers after the first request for votes was lost', () => {
+  function recovered(voterDelay: string, isCutOffFromReplica: boolean): ClusterWorld {
+    const cluster = ClusterWorld.of(3, 1, ['cluster-require-full-coverage no'], CONDITIONS);
+    const { network } = cluster.virtualWorld;
+    for (const voter of ['m2', 'm3'])
+      cluster.call(voter, 'CONFIG', 'SET', 'cluster-election-delay', voterDelay);
+    const { messenger } = cluster.cluster('r1-1')['components'];
+    const requests = vi.spyOn(messenger, 'requestVotes').mockImplementation(() => undefined);
+    cluster.isolate('m1');
+    cluster.until(() => requests.mock.calls.length > 0);
+    cluster.heal();
+    if (isCutOffFromReplica) network.partition(['m1'], ['r1-1']);
+    const observers = isCutOffFromReplica ? ['m2', 'm3'] : ['r1-1'];
+    cluster.until(() => observers.every((name) => cluster.seen(name, 'm1').pingSentMs === 0));
+    expect(cluster.seen('m2', 'm1').health).toBe('failed');
+    requests.mockRestore();
+    return cluster;
+  }
+
+  it.each([
+    ['only the voters', 'fast', true],
+    ['its replica, whose voters would agree', 'standard', false],
+  ])('stays the master if it reaches %s', (_who, voterDelay, isCutOff) => {
+    const cluster = recovered(voterDelay, isCutOff);
+    cluster.advance(10 * TIMEOUT_MS);
+    expect([cluster.claimants(0), cluster.eventsOf('vote-cast')]).toEqual([['m1'], []]);
+  });
+
+  it('is replaced if it fails again', () => {
+    const cluster = recovered('fast', false);
+    cluster.advance(100);
+    expect(replacementMs(cluster, 3, ['m1'])).toBeLessThan(TIMEOUT_MS);
+  });
+});
+
+describe("with voters that follow Redis's rules", () => {
+  function replacementWith(delay: string, seed: number, dead: string[], losesVotes: boolean): number {
+    const cluster = ClusterWorld.of(5, 2, ['cluster-election-delay standard'], { ...CONDITIONS, seed });
+    for (const name of cluster.names) {
+      if (name.startsWith('r')) cluster.call(name, 'CONFIG', 'SET', 'cluster-election-delay', delay);
+      else if (losesVotes)
+        vi.spyOn(cluster.cluster(name)['components'].messenger, 'vote').mockImplementationOnce(
+          () => undefined,
+        );
+    }
+    return replacementMs(cluster, 5, dead);
+  }
+
+  it.each([
+    [['m1'], false],
+    [['m1', 'm4'], false],
+    [['m1'], true],
+    [['m1', 'm4'], true],
+  ])(
+    "it replaces %j sooner than Redis's election; each voter's first vote is lost: %s",
+    (dead, losesVotes) => {
+      for (let seed = 1; seed <= 2; seed++)
+        expect(replacementWith('fast', seed, dead, losesVotes)).toBeLessThan(
+          replacementWith('standard', seed, dead, losesVotes),
+        );
+    },
+  );
 });

@@ -57,7 +57,7 @@ export const clusterDirectives = {
   'cluster-node-timeout': integer({ default: 15000, min: 0, max: SAFE_MAX }),
   'cluster-ping-interval': integer({ default: 0, min: 0, max: SAFE_MAX, hidden: true }),
   'cluster-down-when-refused': yesNo(false),
-  'cluster-election-delay': choice(['standard', 'fast'], 'standard'),
+  'cluster-election-delay': choice(['standard', 'fast'], 'fast'),
   'cluster-forget-timeout': integer({ default: 0, min: 0, max: SAFE_MAX }),
   'cluster-preferred-zone': optionalText(),
   'cluster-replace-unwritable-master': yesNo(false),

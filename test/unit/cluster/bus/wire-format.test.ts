@@ -33,6 +33,7 @@ function header(overrides: Partial<MessageHeader> = {}): MessageHeader {
     shardElections: 'unsupported',
     isPaused: false,
     isForced: false,
+    isRepeated: false,
     knowsExtensions: false,
     ...overrides,
   };
