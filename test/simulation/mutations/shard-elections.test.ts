@@ -270,13 +270,21 @@ testMutations([
   {
     name: 'a replica campaigns during its shutdown',
     apply: () => patchGetter(Shutdown, 'isInProgress', () => false),
-    plan: planOf([
-      at(500, 0, { kind: 'command', target: 'r1-2', args: ['CONFIG', 'SET', 'durable-handicap', '1'] }),
-      at(900, 1500, { kind: 'disk-hang', target: 'r1-1', path: 'temp-' }),
-      at(1000, 3000, { kind: 'shutdown', target: 'r1-1', how: 'SHUTDOWN SAVE' }),
-      at(1020, 3000, { kind: 'kill', target: 'm1' }),
-    ]),
-    timings: 6,
+    // The last fsync of r1-1 outlasts the election, and r1-2 may only vote.
+    plan: planOf(
+      [
+        at(500, 0, {
+          kind: 'command',
+          target: 'r1-2',
+          args: ['CONFIG', 'SET', 'cluster-replica-no-failover', 'yes'],
+        }),
+        at(1000, 1200, { kind: 'disk-hang', target: 'r1-1', path: 'appendonly' }),
+        at(1010, 1500, { kind: 'shutdown', target: 'r1-1', how: 'SIGTERM' }),
+        at(1020, 2000, { kind: 'partition', left: ['m1'], right: null }),
+      ],
+      { persistence: 'aof-everysec' },
+    ),
+    timings: 3,
     rules: ['stopping-candidate'],
   },
   {
@@ -291,7 +299,7 @@ testMutations([
           },
       ),
     plan: planOf([
-      at(500, PERMANENT, { kind: 'kill', target: 'm1' }),
+      at(500, 2000, { kind: 'kill', target: 'm1' }),
       at(499, 0, {
         kind: 'setting',
         targets: ['r1-1', 'r1-2'],
@@ -300,6 +308,6 @@ testMutations([
         gapMs: 0,
       }),
     ]),
-    rules: ['liveness'],
+    rules: ['shard-leaders'],
   },
 ]);

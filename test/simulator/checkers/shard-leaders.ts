@@ -3,6 +3,7 @@
  *
  * - A server leads only in a term that a majority of its shard's voters has promised. The count uses the voters' own state.
  * - The epoch of a winner is greater than that of each winner of an earlier term, because clients and proxies follow the epochs.
+ * - A replica outside durable mode leaves these elections, because it has no vote in them and would never replace its master.
  */
 import type { Epoch } from '../../../src/failover/epoch.js';
 import { membershipsOf } from '../../../src/failover/durable/membership-record.js';
@@ -13,9 +14,13 @@ import {
   type MemberId,
   type Term,
 } from '../../../src/failover/durable/term.js';
+import type { DataService } from '../../../src/instance/launch/data-server.js';
 import { hasShardElections } from '../plan/plan.js';
 import { electsInShard, keepsShardGuarantees } from '../run/leadership.js';
 import type { Scene } from '../run/scene.js';
+
+/** A node applies a changed setting in its next turn. */
+const MODE_CHANGE_MS = 200;
 
 export function checkShardLeaders(scene: Scene): void {
   if (!hasShardElections(scene.plan)) return;
@@ -37,6 +42,18 @@ export function checkShardLeaders(scene: Scene): void {
     });
     if (!hasQuorum)
       scene.violate('shard-leaders', `${member.name} leads in term ${record.term.number} without a majority`);
+  });
+  const strandedSinceMs = new Map<DataService, number>();
+  scene.on('turn', ({ name }, service) => {
+    const { cluster, replication } = service;
+    if (
+      cluster?.view.usesShardElections !== true ||
+      replication.group.isEnabled ||
+      cluster.view.myself.isMaster
+    )
+      return void strandedSinceMs.delete(service);
+    if (scene.nowMs - strandedSinceMs.getOrInsert(service, scene.nowMs) > MODE_CHANGE_MS)
+      scene.violate('shard-leaders', `${name} is not durable, and takes part in no election`);
   });
   scene.on('failover-event', (member, event) => {
     const record = member.dataService?.replication.group.record ?? null;
