@@ -8,6 +8,10 @@ import type { DirectiveName } from '../base/config/directives/index.js';
 import type { Connection } from '../base/platform/platform.js';
 import { SteadyClock } from '../base/platform/steady-clock.js';
 import type { Persistence } from '../engine/persistence/persistence.js';
+import type { ClusterNode } from '../replication/ports.js';
+import type { NodePort } from './register-commands.js';
+import { lacksVoters } from './rules/cluster-state-evaluator.js';
+import { shardAddresses } from './view/ports.js';
 import type { Replication } from '../replication/replication.js';
 import { BeforeRepliesRank } from '../engine/server/pre-reply-hooks.js';
 import type { Server } from '../engine/server/server.js';
@@ -156,19 +160,7 @@ export class Cluster implements BusHandler {
       this.components.confirmation.check();
       this.components.slotMigrations.check();
     });
-    server.clusterUsage = () => this.connectionUsage();
-    this.replication.clusterNode = {
-      id: () => this.view.myself.id,
-      identifyMaster: (id) => this.components.role.identifyMaster(id),
-      hasOtherShardData: () => this.view.datasetShardId !== null,
-      onMasterRefused: () => {
-        this.events.publish({ kind: 'master-refused', ...peerAndMaster(this.view.myself) });
-        scheduler.wake();
-      },
-      follow: (leader) => this.components.shardRole.followAddress(leader),
-      promote: () => this.components.shardRole.promote(),
-    };
-    this.replication.switchoverStrategy = this.components.switchover;
+    this.replication.portTable.install('cluster', this.replicationPort());
     server.shutdown.addParticipant(slotOwnerAtShutdown(this.view, server.log));
     // nodes.conf must not be written before its lock is held. `start` writes it after taking the lock.
     server.config.follow(ANNOUNCE_DIRECTIVES, () => {
@@ -180,10 +172,43 @@ export class Cluster implements BusHandler {
     server.config.follow([...ANNOUNCE_DIRECTIVES, ...SCHEDULING_DIRECTIVES], () => scheduler.wake());
   }
 
-  private connectionUsage(): { readonly connections: number; readonly memoryBytes: number } {
-    let memoryBytes = 0;
-    for (const link of this.bus.links()) memoryBytes += link.bufferedBytes + link.heldBytes;
-    return { connections: (this.view.nodeCount - 1) * 2, memoryBytes };
+  /** The part of the server's port that `registerClusterCommands` does not make. */
+  serverPort(): NodePort {
+    const { view, bus, components } = this;
+    return {
+      targetCopies: components.openSlots.targetCopies,
+      busConnections: () => (view.nodeCount - 1) * 2,
+      busBytes: () => {
+        let bytes = 0;
+        for (const link of bus.links()) bytes += link.bufferedBytes + link.heldBytes;
+        return bytes;
+      },
+      reclaimMemory: () => components.slotMigrations.imports.reclaimMemory(),
+      onStandstill: () => components.stallGuard.handleStall(),
+    };
+  }
+
+  private replicationPort(): ClusterNode {
+    const { view, scheduler } = this;
+    const { role, shardRole, switchover, records, fitness, events } = this.components;
+    return {
+      id: () => view.myself.id,
+      identifyMaster: (id) => role.identifyMaster(id),
+      hasOtherShardData: () => view.datasetShardId !== null,
+      onMasterRefused: () => {
+        events.publish({ kind: 'master-refused', ...peerAndMaster(view.myself) });
+        scheduler.wake();
+      },
+      follow: (leader) => shardRole.followAddress(leader),
+      promote: () => shardRole.promote(),
+      switchover,
+      onRecord: (record, isLive) => records.receive(record, isLive),
+      electsInShard: () => view.usesShardElections,
+      hasLostMaster: () => !view.usesShardElections && fitness.hasLostMaster,
+      shardAddresses: () => shardAddresses(view),
+      isOnlyNode: () => view.nodeCount === 1,
+      lacksMasters: () => lacksVoters(view),
+    };
   }
 
   /**

@@ -35,7 +35,6 @@ export class EventLoopStallGuard {
     private readonly state: StateMonitor,
     private readonly scheduler: WorkScheduler,
   ) {
-    server.onStandstill = () => this.handleStall();
     // Detects a long command at the end of its own turn, before its reply is sent.
     server.beforeReplies.add(BeforeRepliesRank.Standstill, () => {
       if (server.platform.clock.monotonicMs() > server.standstillAtMs) this.handleStall();
@@ -76,7 +75,7 @@ export class EventLoopStallGuard {
   private extendDeadline(): void {
     const limitMs = Math.max(this.context.nodeTimeoutMs, MIN_STALL_MS);
     this.server.standstillAtMs = this.server.platform.clock.monotonicMs() + limitMs;
-    this.lastOffset = this.server.replicationOffset;
+    this.lastOffset = this.server.propagation.streamOffset;
   }
 
   /**
@@ -92,7 +91,7 @@ export class EventLoopStallGuard {
     return isRecent && platform.clock.monotonicMs() - durationMs <= standstillAtMs;
   }
 
-  private handleStall(): void {
+  handleStall(): void {
     const { lastOffset, isExcused } = this;
     this.extendDeadline();
     if (isExcused) return;

@@ -16,6 +16,8 @@ import type { KnownNode } from './view/node.js';
 import { replicationPortOf } from './view/ports.js';
 
 export interface LocalRoleDependencies {
+  /** Called when this replica replaces its master, before the other nodes learn of it. */
+  readonly onTakeOver: (hasShardData: boolean) => void;
   readonly context: NodeContext;
   readonly replication: Replication;
   readonly lineage: DatasetLineage;
@@ -30,9 +32,6 @@ export interface LocalRoleDependencies {
 }
 
 export class LocalRole {
-  /** Called when this replica replaces its master, before the other nodes learn of it. */
-  onTakeOver: (hasShardData: boolean) => void = () => undefined;
-
   /** The node that replication follows, at whatever address. */
   private followed: KnownNode | null;
 
@@ -151,7 +150,7 @@ export class LocalRole {
     const hasShardData = view.datasetShardId === null;
     lineage.becomeMaster();
     replication.promote();
-    this.onTakeOver(hasShardData);
+    this.dependencies.onTakeOver(hasShardData);
     state.update();
     store.saveBeforeSending();
     messenger.broadcastPong();

@@ -43,6 +43,8 @@ type State =
 const NONE: State = { kind: 'none' };
 
 export interface ManualFailoverDependencies {
+  /** On the master: whether manual failovers are currently refused. */
+  readonly isBlocked: () => boolean;
   readonly context: NodeContext;
   readonly messenger: BusMessageSender;
   readonly lineage: DatasetLineage;
@@ -53,8 +55,6 @@ export interface ManualFailoverDependencies {
 }
 
 export class ManualFailover {
-  /** On the master: whether manual failovers are currently refused. */
-  isBlocked: () => boolean = () => false;
   private state: State = NONE;
 
   constructor(private readonly dependencies: ManualFailoverDependencies) {}
@@ -116,7 +116,7 @@ export class ManualFailover {
       return;
     }
     if (!view.myself.isMaster || replica.master !== view.myself) return;
-    if (this.isBlocked()) {
+    if (this.dependencies.isBlocked()) {
       log.notice('A manual failover was refused, because another master is taking slots from this node.');
       return;
     }

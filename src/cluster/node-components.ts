@@ -28,7 +28,7 @@ import { NodeSuspicions } from './node-suspicions.js';
 import { OpenSlots } from './open-slots/open-slots.js';
 import { OperatorActions } from './operator-actions.js';
 import { LocalRole } from './local-role.js';
-import { lacksVoters, ClusterStateEvaluator } from './rules/cluster-state-evaluator.js';
+import { ClusterStateEvaluator } from './rules/cluster-state-evaluator.js';
 import { SlotOwnership } from './slot-ownership.js';
 import { ElectionRanking } from './election-ranking.js';
 import { SlotRecovery } from './slot-recovery.js';
@@ -39,7 +39,6 @@ import { EventLoopStallGuard } from './event-loop-stall-guard.js';
 import { StateMonitor } from './state-monitor.js';
 import { FailoverVoter } from './failover-voter.js';
 import type { WorkScheduler } from './work-scheduler.js';
-import { shardAddresses } from './view/ports.js';
 import { CommittedSlots } from './shard-elections/committed-slots.js';
 import { ForcedSlotAssignment } from './shard-elections/forced-slot-assignment.js';
 import { ShardEpoch } from './shard-elections/shard-epoch.js';
@@ -125,6 +124,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
     random,
   });
   const manualFailover = new ManualFailover({
+    isBlocked: () => slotMigrations.hasGranted,
     context,
     messenger,
     lineage,
@@ -134,6 +134,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
     shutdown: server.shutdown,
   });
   const role = new LocalRole({
+    onTakeOver: (hasShardData) => slotMigrations.takeOver(hasShardData),
     context,
     replication,
     lineage,
@@ -159,6 +160,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
     scheduler,
   });
   const ownership = new SlotOwnership({
+    hasGranted: () => slotMigrations.hasGranted,
     context,
     messenger,
     events,
@@ -189,11 +191,6 @@ export function createNodeComponents(foundation: NodeFoundation) {
   const rediscovery = new NodeRediscovery(context, bus, suspicions);
   const voter = new FailoverVoter(context, messenger, events);
   const fitness = new MasterHealth(context, group, replication.guard, persistence, detector);
-  group.electsInShard = () => context.view.usesShardElections;
-  group.hasLostMaster = () => !context.view.usesShardElections && fitness.hasLostMaster;
-  group.shardAddresses = () => shardAddresses(context.view);
-  group.isOnlyClusterNode = () => context.view.nodeCount === 1;
-  group.lacksMasters = () => lacksVoters(context.view);
   const candidate = new FailoverCandidate({
     context,
     election,
@@ -259,9 +256,6 @@ export function createNodeComponents(foundation: NodeFoundation) {
     manualFailover,
     scheduler,
   });
-  role.onTakeOver = (hasShardData) => slotMigrations.takeOver(hasShardData);
-  ownership.hasGranted = () => slotMigrations.hasGranted;
-  manualFailover.isBlocked = () => slotMigrations.hasGranted;
   const actions: ClusterActions = new OperatorActions({
     history: events.history,
     records,
@@ -306,6 +300,8 @@ export function createNodeComponents(foundation: NodeFoundation) {
     deadMasters,
     detector,
     events,
+    fitness,
+    records,
     switchover,
     lineage,
     failedNodeReaper: new FailedNodeReaper(context, membership, events),

@@ -2,6 +2,7 @@
  * Registers the client side of the cluster with a server: commands, redirections, and PUBLISH over the bus.
  */
 import { BeforeRepliesRank } from '../engine/server/pre-reply-hooks.js';
+import type { ClusterPort } from '../engine/server/ports.js';
 import type { Server } from '../engine/server/server.js';
 import type { ClusterActions } from './cluster-actions.js';
 import { dropMessages, killLinks } from './commands/debugging.js';
@@ -11,8 +12,10 @@ import { NodeMessaging } from './pubsub-ordering.js';
 import { BlockedClientRedirector } from './redirection/blocked-client-redirector.js';
 import { Redirections } from './redirection/redirections.js';
 
+export type NodePort = Omit<ClusterPort, 'slotRules' | 'messaging'>;
+
 /** The server's keyspace must have a slot index. */
-export function registerClusterCommands(server: Server, actions: ClusterActions): void {
+export function registerClusterCommands(server: Server, actions: ClusterActions, node: NodePort): void {
   const { slotIndex } = server.keyspace;
   if (slotIndex === null) throw new Error('a node of a cluster keeps its keys by slot');
   const context: SubcommandContext = { server, actions, slotIndex };
@@ -22,8 +25,11 @@ export function registerClusterCommands(server: Server, actions: ClusterActions)
     actions.openSlots.targetOfMaster(slot),
   );
   server.gates.add(redirections);
-  server.slotRules = redirections;
-  server.cluster = new NodeMessaging(server, actions);
+  server.portTable.install('cluster', {
+    ...node,
+    slotRules: redirections,
+    messaging: new NodeMessaging(server, actions),
+  });
   const redirector = new BlockedClientRedirector(server, actions.view, redirections);
   server.beforeReplies.add(BeforeRepliesRank.SlotRedirection, redirector.check);
 }

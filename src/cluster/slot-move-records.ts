@@ -41,7 +41,6 @@ export class SlotMoveRecords {
     replication: Replication,
     { snapshots }: Persistence,
   ) {
-    replication.onSlotRecord = (record, isLive) => this.receive(record, isLive);
     replication.datasetListeners.push((event) => {
       if (event === 'given-up') this.discard();
       else this.applyLoadedRecords();

@@ -39,6 +39,8 @@ import type { ShardEpoch } from './shard-elections/shard-epoch.js';
 import type { SlotClaimConflicts } from './shard-elections/slot-claim-conflicts.js';
 
 export interface SlotOwnershipDependencies {
+  /** Whether this node has granted slots to another node and still claims them. A higher epoch would take them back. */
+  readonly hasGranted: () => boolean;
   readonly context: NodeContext;
   readonly messenger: BusMessageSender;
   readonly events: FailoverEventPublisher;
@@ -54,8 +56,6 @@ export interface SlotOwnershipDependencies {
 }
 
 export class SlotOwnership {
-  /** Whether this node has granted slots to another node and still claims them. A higher epoch would take them back. */
-  hasGranted: () => boolean = () => false;
   readonly completedImports: CompletedSlotImports;
 
   constructor(private readonly dependencies: SlotOwnershipDependencies) {
@@ -155,7 +155,7 @@ export class SlotOwnership {
   private endReopenedImports(sender: KnownNode, header: MessageHeader): void {
     const { context, messenger, state } = this.dependencies;
     // A new epoch must not take slots back from a successor or from the target of a grant.
-    if (state.mayBeReplaced || this.hasGranted()) return;
+    if (state.mayBeReplaced || this.dependencies.hasGranted()) return;
     const count = this.completedImports.reclaimReleased(sender, header.slots);
     if (count === 0) return;
     context.log.notice(
@@ -182,7 +182,7 @@ export class SlotOwnership {
   /** If another master has the same config epoch, one of the two gets a new one. */
   resolveCollision(sender: KnownNode, header: MessageHeader): void {
     const { view, store, log } = this.dependencies.context;
-    if (!mustYieldEpoch(view, sender, header.configEpoch) || this.hasGranted()) return;
+    if (!mustYieldEpoch(view, sender, header.configEpoch) || this.dependencies.hasGranted()) return;
     if (view.usesShardElections) return this.dependencies.shardEpoch.raise();
     if (!this.advanceEpoch()) return;
     log.verbose(
@@ -320,7 +320,7 @@ export class SlotOwnership {
 
   private advanceEpoch(): boolean {
     const { view, log } = this.dependencies.context;
-    if (this.hasGranted()) return false;
+    if (this.dependencies.hasGranted()) return false;
     const epoch = nextEpoch(view.currentEpoch);
     if (epoch === null) {
       log.warning('No epoch is left after 9223372036854775807.');

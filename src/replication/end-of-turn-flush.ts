@@ -20,7 +20,7 @@ export class EndOfTurnFlush {
   ) {}
 
   readonly onStreamAppended = (): void => {
-    this.server.replicationOffset = this.replication.history.offset;
+    this.server.propagation.streamOffset = this.replication.history.offset;
     if (this.hasNewStreamBytes) return;
     this.hasNewStreamBytes = true;
     this.replication.acknowledged.onAppended();

@@ -1,5 +1,5 @@
 /** The memory of the backlog, for INFO and for the limit `maxmemory`. */
-import type { ReplicationMemory } from '../engine/server/server.js';
+import type { ReplicationMemory } from '../engine/server/ports.js';
 import type { History } from './history.js';
 import type { Replicas } from './master/replicas.js';
 

@@ -8,7 +8,6 @@ import type { SnapshotFacts } from '../engine/persistence/loading/keyspace-loade
 import type { Persistence } from '../engine/persistence/persistence.js';
 import type { StreamPosition } from '../engine/persistence/snapshot/snapshot-frame.js';
 import { BeforeRepliesRank } from '../engine/server/pre-reply-hooks.js';
-import type { Request } from '../base/resp/request.js';
 import type { Client } from '../engine/server/clients/client.js';
 import { INFO_ORDER } from '../engine/server/info.js';
 import type { Server } from '../engine/server/server.js';
@@ -48,10 +47,12 @@ import type { ReplicaRole } from './replica/replica-role.js';
 import type { ReplconfOptions } from './master/replica-session.js';
 import { Replicas } from './master/replicas.js';
 import { datasetAt, type Rewind } from './rewind/rewind.js';
-import { ServerRole, type ClusterNode, type DatasetDefect, type DatasetEvent } from './server-role.js';
+import { ServerRole, type DatasetDefect, type DatasetEvent } from './server-role.js';
 import { ReplicationBatcher } from './master/replication-batcher.js';
 import { SyncService } from './master/sync-service.js';
 import type { DemotedMasterClients } from './demoted-master-clients.js';
+import type { ReplicationPorts } from './ports.js';
+import { PortTable } from '../engine/server/port-table.js';
 import { PeriodicWork } from './periodic-work.js';
 import { TranslatedReplicationStream } from './translated-replication-stream.js';
 import { EndOfTurnFlush } from './end-of-turn-flush.js';
@@ -69,6 +70,8 @@ export interface ReplicationDependencies {
 const LAST_RESORT_PRIORITY = 2 ** 31 - 1;
 
 export class Replication {
+  readonly portTable = new PortTable<ReplicationPorts>({ cluster: null, sessions: null, migration: null });
+  readonly ports = this.portTable.ports;
   readonly datasetListeners: ((event: DatasetEvent) => void)[] = [];
   readonly history: History;
   readonly translated: TranslatedReplicationStream;
@@ -79,10 +82,6 @@ export class Replication {
   readonly waiters: AckWaiters;
   readonly failover: CoordinatedFailover;
   readonly groupSwitchover: GroupSwitchover;
-  /** How this server switches over before a shutdown. A cluster node sets its own strategy. */
-  switchoverStrategy: SwitchoverStrategy;
-  /** Set by a cluster node. */
-  clusterNode: ClusterNode | null = null;
   readonly sync: SyncService;
   readonly turnEnd: EndOfTurnFlush;
   readonly group: DurableGroup;
@@ -124,10 +123,10 @@ export class Replication {
       diskBacklog: this.diskBacklog,
       replicas: this.replicas,
       sentinels: () => announcement.sentinels,
-      hasOtherShardData: () => this.clusterNode?.hasOtherShardData() === true,
+      hasOtherShardData: () => this.ports.cluster?.hasOtherShardData() === true,
       onRefused: () => {
         announceChange(server.pubsub);
-        this.clusterNode?.onMasterRefused();
+        this.ports.cluster?.onMasterRefused();
       },
       isDurable: () => this.group.isEnabled,
       unloadedPosition: () => this.rewind.unloadedPosition,
@@ -143,7 +142,7 @@ export class Replication {
       group: () => this.group,
       failover: () => this.failover,
       guard: this.guard,
-      clusterNode: () => this.clusterNode,
+      clusterNode: () => this.ports.cluster,
       onChange: dependencies.onRoleChange ?? (() => undefined),
       onDatasetEvent: (event) => {
         if (event === 'synchronised') {
@@ -170,7 +169,6 @@ export class Replication {
     const roleChanger = this.roleChanger(announcement);
     this.failover = new CoordinatedFailover(server, this.replicas, roleChanger);
     this.groupSwitchover = this.createSwitchover(announcement, roleChanger);
-    this.switchoverStrategy = this.groupSwitchover;
     this.fullSync = new FullSync({
       server,
       history: this.history,
@@ -201,10 +199,7 @@ export class Replication {
     this.group = this.createGroup(persistence);
     this.acknowledged.group = this.group;
     this.consistency = new Consistency(server, this, persistence.snapshots);
-    server.memberTrials = () => peerChecks(server, this.group);
-    persistence.snapshots.streamPosition = () => this.streamPosition;
-    persistence.snapshots.filePosition = () => this.streamPosition ?? this.serverRole.divergedPosition();
-    this.aof.watermark.readAcknowledged = () => this.lastAcknowledgedWrite;
+    this.installPorts(persistence);
     this.register();
     // The role must be known before the dataset is loaded, because a replica does not delete expired keys.
     if (server.config.values.replicaof !== null) this.serverRole.effects.beginReplica();
@@ -216,6 +211,11 @@ export class Replication {
 
   get role(): ReplicaRole | null {
     return this.serverRole.asReplica;
+  }
+
+  /** How this server switches over before a shutdown. */
+  get switchoverStrategy(): SwitchoverStrategy {
+    return this.ports.cluster?.switchover ?? this.groupSwitchover;
   }
 
   get rewind(): Rewind {
@@ -283,20 +283,6 @@ export class Replication {
     this.serverRole.promote();
   }
 
-  /** A record about a slot move, from the master's stream (`isLive`) or from the log. The cluster sets this function. */
-  onSlotRecord: (record: string, isLive: boolean) => void = () => undefined;
-
-  /**
-   * Handles a record about sessions, which is the last argument of `REPLCONF CAPA`, from the master's stream (`isLive`) or from the AOF.
-   */
-  onSessionRecord: (request: Request, isLive: boolean) => void = () => undefined;
-
-  /** Handles a record of `vedette migrate`, from the master's stream (`isLive`) or from the AOF. */
-  onMigrationRecord: (request: Request, isLive: boolean) => void = () => undefined;
-
-  /** Handles a record about the pub/sub messages that are retained for proxies. These records are only in the stream. */
-  onMessageRecord: (request: Request) => void = () => undefined;
-
   /** FAILOVER. The caller has checked the options. */
   beginFailover(options: FailoverOptions): void {
     this.failover.begin(options);
@@ -359,6 +345,7 @@ export class Replication {
     const { server, history, replicas, turnEnd } = this;
     return new DurableGroup({
       server,
+      clusterNode: () => this.ports.cluster,
       sessions: () => replicas.list,
       aof,
       history,
@@ -380,12 +367,12 @@ export class Replication {
         link.shortenBackoff();
       },
       follow: (master) => {
-        if (this.clusterNode !== null) return this.clusterNode.follow(master);
+        if (this.ports.cluster !== null) return this.ports.cluster.follow(master);
         this.follow(master);
         saveRole(server);
       },
       promote: () => {
-        if (this.clusterNode !== null) return this.clusterNode.promote();
+        if (this.ports.cluster !== null) return this.ports.cluster.promote();
         this.promote();
         saveRole(server);
       },
@@ -470,6 +457,25 @@ export class Replication {
     };
   }
 
+  private installPorts(persistence: Persistence): void {
+    const { server, history, translated, replicas, diskBacklog } = this;
+    server.portTables.push(this.portTable);
+    server.portTable.install('replication', {
+      memory: () =>
+        replicationMemory(history, translated.history, replicas, diskBacklog.recorder.unrecordedBytes),
+      exemptOutputBytes: (replica) => this.backpressure.exemptBytesOf(replica),
+      keepsExpiredKeys: () => this.serverRole.keepsExpiredKeys,
+      failoverChecks: () => peerChecks(server, this.group),
+    });
+    persistence.portTable.install('replication', {
+      position: () => this.streamPosition,
+      filePosition: () => this.streamPosition ?? this.serverRole.divergedPosition(),
+      lastAcknowledgedWrite: () => this.lastAcknowledgedWrite,
+      keptIncrements: () => diskBacklog.chooseKept(),
+      backlog: diskBacklog.recorder,
+    });
+  }
+
   private register(): void {
     const { server } = this;
     server.commands.register([
@@ -487,13 +493,6 @@ export class Replication {
       this.periodicWork.run(server.steadyNowMs);
     });
     server.memory.pressure.releasable.push(new LaggingReplicas(server, this.history.stream, this.replicas));
-    server.replicationMemory = () =>
-      replicationMemory(
-        this.history,
-        this.translated.history,
-        this.replicas,
-        this.diskBacklog.recorder.unrecordedBytes,
-      );
     for (const [name, handler] of replicationDebugSubcommands(this))
       server.debugSubcommands.set(name, handler);
     server.flushAllListeners.push(() => this.fullSync.onFlushAll());

@@ -2,6 +2,7 @@
  * The role of this server as master or replica, and the changes of it: what happens to the stream, to the clients, to the
  * replicas of this server and to the durable group, and in which order.
  */
+import type { ClusterNode } from './ports.js';
 import { storedTerm } from '../failover/durable/history-position.js';
 import type { SnapshotFacts } from '../engine/persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../engine/persistence/persistence.js';
@@ -18,7 +19,6 @@ import { NO_REPLICATION_ID, parseReplicationId, toOffset, type Offset } from './
 import type { DataLossGuard } from './data-loss-guard/data-loss-guard.js';
 import type { Assignment } from './data-loss-guard/resync-verdict.js';
 import type { Replicas } from './master/replicas.js';
-import type { MasterIdentity } from './replica/handshake.js';
 import { beginLoadAsConfigured } from './replica/snapshot-load-method.js';
 import { ReplicaRole, type ResumePoint } from './replica/replica-role.js';
 import type { BeginSnapshotLoad } from './replica/snapshot-load.js';
@@ -46,17 +46,6 @@ export type DatasetDefect = 'lost' | 'missing' | 'partial' | 'unsynchronised';
 const REJOIN_TIMEOUT_MS = 10_000;
 
 /** This server as a node of a cluster, where an address may lead to another node than the master. */
-export interface ClusterNode {
-  /** The dataset is that of a shard which this node has left. */
-  readonly hasOtherShardData: () => boolean;
-  readonly onMasterRefused: () => void;
-  readonly id: () => string;
-  readonly identifyMaster: (id: string) => MasterIdentity;
-  /** Apply the result of a shard's own election, which changes the node's role in the cluster too. */
-  readonly follow: (leader: FailoverTarget) => void;
-  readonly promote: () => void;
-}
-
 export interface ServerRoleContext {
   readonly server: Server;
   readonly persistence: Persistence;
@@ -79,6 +68,8 @@ export class ServerRole {
   private readonly beginLoad: BeginSnapshotLoad;
   private replicaRole: ReplicaRole | null = null;
   private isPartlyApplied = false;
+  /** Until when a master that has loaded its dataset may still rejoin as a replica; null if it has loaded none. */
+  private rejoinEndMs: number | null = null;
   /** A forced promotion is waiting until the dataset is reloaded from the AOF. */
   private awaitsPromotion = false;
 
@@ -179,7 +170,7 @@ export class ServerRole {
     const group = this.context.group();
     const wasMaster = this.replicaRole === null;
     if (wasMaster) {
-      server.administration?.beforeDemotion?.();
+      server.ports.administration?.beforeDemotion?.();
       server.log.notice(
         'Before turning into a replica, using my own master parameters to synthesize a cached master: ' +
           'I may be able to synchronize with the new master with just a partial transfer.',
@@ -199,7 +190,7 @@ export class ServerRole {
       this.replicaRole === null
         ? { databaseIndex: history.returnToLoaded() ?? -1 }
         : this.replicaRole.currentResumePoint;
-    server.replicationOffset = history.offset;
+    server.propagation.streamOffset = history.offset;
     server.config.assign('replicaof', target);
     this.context.guard.onAssigned(assignment);
     this.startRole(target, resume, staleSinceMs);
@@ -217,7 +208,7 @@ export class ServerRole {
     const { replicaRole } = this;
     if (replicaRole?.currentResumePoint !== null || replicaRole.progress !== null || offset === 0) return;
     history.adopt(null, toOffset(offset));
-    server.replicationOffset = history.offset;
+    server.propagation.streamOffset = history.offset;
     replicaRole.beginResumePoint();
   }
 
@@ -285,7 +276,7 @@ export class ServerRole {
     history.stream.lastDatabase = facts.streamDatabase;
     if (target !== null) {
       history.resumeLoaded(replid, offset);
-      server.replicationOffset = offset;
+      server.propagation.streamOffset = offset;
       this.context.guard.onStarted();
       this.startRole(target, { databaseIndex: facts.streamDatabase });
       return position;
@@ -302,12 +293,19 @@ export class ServerRole {
     return position;
   }
 
+  /** An expiry would change the loaded dataset, so that it could not resume as a replica. */
+  get keepsExpiredKeys(): boolean {
+    const { history, server } = this.context;
+    return (
+      this.rejoinEndMs !== null && history.unchangedPosition !== null && server.steadyNowMs < this.rejoinEndMs
+    );
+  }
+
   /** Watches for the first change of the dataset that this master has loaded. */
   private watchLoadedDataset(): void {
     const { history, server } = this.context;
     const { propagation } = server;
-    const endMs = server.steadyClock.nowMs() + REJOIN_TIMEOUT_MS;
-    server.keepsExpiredKeys = () => history.unchangedPosition !== null && server.steadyNowMs < endMs;
+    this.rejoinEndMs = server.steadyClock.nowMs() + REJOIN_TIMEOUT_MS;
     const watch: PropagationSink = {
       destination: 'log',
       append: (databaseIndex, bytes, start, end) => {
@@ -356,7 +354,7 @@ export class ServerRole {
     history.term = (position ?? persistence.aof.lastLoadedPosition)?.term;
     if (position !== null && replid !== null) {
       history.resumeLoaded(replid, toOffset(position.offset));
-      server.replicationOffset = history.offset;
+      server.propagation.streamOffset = history.offset;
       this.replicaRole?.beginResumePoint(position.streamDatabase);
     }
     this.acceptDataset();

@@ -4,6 +4,7 @@
  */
 import { FailoverHistory } from '../../src/failover/failover-history.js';
 import type { ClusterActions, LinkReport } from '../../src/cluster/cluster-actions.js';
+import type { TargetCopies } from '../../src/engine/server/keys/migration-duplicate-keys.js';
 import { registerClusterCommands } from '../../src/cluster/register-commands.js';
 import { ClusterView } from '../../src/cluster/view/cluster-view.js';
 import { KnownNode } from '../../src/cluster/view/node.js';
@@ -169,8 +170,19 @@ export class ClusterTestNode extends TestServer {
     );
     this.view.isServing = true;
     this.actions = new RecordedActions(this.view);
-    registerClusterCommands(this.server, this.actions);
-    this.server.clusterUsage = () => ({ connections: (this.view.nodeCount - 1) * 2, memoryBytes: 512 });
+    const never = () => false;
+    registerClusterCommands(this.server, this.actions, {
+      targetCopies: {
+        arePossible: false,
+        mayExist: never,
+        isPinned: never,
+        onKeyChanged: never,
+      } as unknown as TargetCopies,
+      busConnections: () => (this.view.nodeCount - 1) * 2,
+      busBytes: () => 512,
+      reclaimMemory: never,
+      onStandstill: never,
+    });
   }
 
   get myself(): KnownNode {

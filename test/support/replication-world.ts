@@ -120,7 +120,7 @@ export class ReplicatedServer {
         if (error !== null) throw error;
       },
     );
-    this.server.start();
+    this.server.start(['scripting', 'cluster', 'sessions', 'migration', 'administration']);
     this.operator = new MemoryConnection();
     this.server.clients.accept(this.operator);
   }

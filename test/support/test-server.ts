@@ -11,6 +11,7 @@ import type { Connection, ConnectionHandler } from '../../src/base/platform/plat
 import { VirtualWorld, type MemoryFigures } from '../../src/base/platform/virtual/index.js';
 import { splitArgs } from '../../src/base/resp/ascii.js';
 import type { Client } from '../../src/engine/server/clients/client.js';
+import { DATASET_PROVIDERS } from '../../src/engine/server/ports.js';
 import { Server } from '../../src/engine/server/server.js';
 import { encodeRequest, parseReply, showCommand, type TestReply } from './resp.js';
 
@@ -57,7 +58,8 @@ export class TestServer implements ServerUnderTest {
       append: (_databaseIndex, bytes, start, end) =>
         this.propagated.push(showCommand(bytes.subarray(start, end))),
     });
-    this.server.start();
+    // A test adds the components that it needs.
+    this.server.start([...DATASET_PROVIDERS, 'administration']);
   }
 
   /** @param remoteAddress the client's address */

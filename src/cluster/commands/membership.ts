@@ -188,7 +188,7 @@ function reset(client: Client, args: readonly string[], { actions, server }: Sub
  * The guard applies only under `vedette serve`, whose member sends and retries these commands automatically. An operator's command is
  * always obeyed.
  */
-function mayLeaveShard({ administration }: Server, actions: ClusterActions): boolean {
+function mayLeaveShard({ ports: { administration } }: Server, actions: ClusterActions): boolean {
   return administration === null || actions.mayLeaveShard();
 }
 

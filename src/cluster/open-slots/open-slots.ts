@@ -41,7 +41,6 @@ export class OpenSlots {
   constructor(private readonly dependencies: OpenSlotsDependencies) {
     const { server, context, records } = dependencies;
     this.targetCopies = new DuplicateKeyTracker(dependencies, this.recorded, () => this.record());
-    server.targetCopies = this.targetCopies;
     this.reminders = new ImportingStateRestorer(server, context);
     records.add(this.recorded);
   }

@@ -86,9 +86,9 @@ export class Redirections implements Gate, SlotRules {
       const mustExpireFirst =
         entry !== undefined &&
         (server.pubsub.retained?.isOn === true ||
-          server.targetCopies?.mayExist(key) === true ||
+          server.ports.cluster?.targetCopies.mayExist(key) === true ||
           server.keyHolds.has(key));
-      return mustExpireFirst || server.targetCopies?.isPinned(key) === true;
+      return mustExpireFirst || server.ports.cluster?.targetCopies.isPinned(key) === true;
     };
     this.removals = new StaleKeyRemovalGuard(view);
     this.keyScan = new RequestKeyScan(view, isStored, targetOfMaster);

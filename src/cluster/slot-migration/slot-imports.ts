@@ -45,12 +45,15 @@ export class SlotImports {
     private readonly grantedEpoch: () => Epoch | null,
   ) {
     this.foreignKeys = new UnownedSlotKeys(dependencies);
-    dependencies.server.memory.reclaimFromMoves = () =>
-      this.forbidsEviction && (this.recordMemoryShortage() || this.mayBufferMovedKey);
     dependencies.server.clientCloseListeners.push((client) => {
       const closed = client.isImportingSlots ? this.importOf(client) : undefined;
       if (closed !== undefined) this.abort(closed, 'the connection to the source was lost');
     });
+  }
+
+  /** See `ClusterPort.reclaimMemory`. */
+  reclaimMemory(): boolean {
+    return this.forbidsEviction && (this.recordMemoryShortage() || this.mayBufferMovedKey);
   }
 
   isReceiving(slot: Slot): boolean {
@@ -169,7 +172,7 @@ export class SlotImports {
    * Redis, so that a full cache can be resharded.
    */
   private get forbidsEviction(): boolean {
-    return this.dependencies.server.administration !== null;
+    return this.dependencies.server.ports.administration !== null;
   }
 
   /** A key sent by MIGRATE occupies an input buffer before RESTORE can refuse it. */

@@ -174,7 +174,7 @@ function dryRun(client: Client, request: Request): void {
 function saveFile(client: Client): void {
   const { reply, server } = client;
   // Tools send ACL SAVE after each change. A `vedette serve` group has already saved the change, so the reply is OK.
-  if (server.administration !== null && server.mode !== 'sentinel') reply.ok();
+  if (server.ports.administration !== null && server.mode !== 'sentinel') reply.ok();
   else if (server.config.values.aclfile === '') reply.error(NO_ACL_FILE);
   else if (server.acl.saveFile()) reply.ok();
   else reply.error(SAVE_FAILED);

@@ -16,7 +16,7 @@ function get(client: Client, request: Request): void {
   const { reply, server } = client;
   const found = server.config
     .get(request.texts(2))
-    .filter(([name]) => server.administration?.hides(client, name) !== true);
+    .filter(([name]) => server.ports.administration?.hides(client, name) !== true);
   writeMapEntries(reply, found);
 }
 
@@ -184,7 +184,7 @@ export const configCommand: CommandSpec = {
       handler: (client, request) =>
         replyWithChecks(client, request.texts(2), [
           ...stateFileTrials(client.server),
-          ...client.server.memberTrials(),
+          ...client.server.ports.replication.failoverChecks(),
         ]),
     },
     {

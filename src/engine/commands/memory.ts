@@ -35,14 +35,17 @@ function purge({ server, reply }: Client): void {
 
 function statistics(client: Client): void {
   const { memory, keyspace, clients, platform, persistenceStatus } = client.server;
-  const replication = client.server.replicationMemory();
-  const scripts = client.server.scriptMemory();
-  const linkBytes = client.server.clusterUsage().memoryBytes;
+  const replication = client.server.ports.replication.memory();
+  const scripts = client.server.ports.scripting.memory();
+  const linkBytes = client.server.ports.cluster?.busBytes() ?? 0;
   clients.measure();
   const used = memory.read();
   const resident = platform.memory.residentBytes();
   const keyCount = keyspace.size;
-  const overhead = Math.min(used, memory.startupBytes + keyspace.overheadBytes + client.server.scriptBytes());
+  const overhead = Math.min(
+    used,
+    memory.startupBytes + keyspace.overheadBytes + client.server.ports.scripting.bytes(),
+  );
   const dataset = used - overhead;
   const net = Math.max(1, used - memory.startupBytes);
   const double = (value: number) => () => client.reply.double(value);

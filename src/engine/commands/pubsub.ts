@@ -42,7 +42,8 @@ function unsubscribeFrom(kind: SubscriptionKind): CommandHandler {
  * it through the cluster bus. It is not written to the AOF.
  */
 function publish(client: Client, request: Request, isSharded: boolean): void {
-  const { pubsub, cluster, propagation, pause, buffers } = client.server;
+  const { pubsub, propagation, pause, buffers } = client.server;
+  const cluster = client.server.ports.cluster?.messaging ?? null;
   const messageBytes = request.lengthOf(2);
   // The memory check counts a message once per subscriber. Short messages are exempt, so that those of sentinels always pass.
   const receiversOfLong =

@@ -104,7 +104,7 @@ export class KeySender {
 
   /** Null outside cluster mode, and for MIGRATE with COPY. */
   get targetCopies(): TargetCopies | null {
-    return this.request.copies ? null : this.context.server.targetCopies;
+    return this.request.copies ? null : (this.context.server.ports.cluster?.targetCopies ?? null);
   }
 
   get hasNoMoreKeys(): boolean {

@@ -194,7 +194,7 @@ export class KeyTransfer implements LinkUser {
     this.link = link;
     this.isReady = false;
     const { credentials, databaseIndex } = this.request;
-    link.begin(this, credentials, databaseIndex, this.context.server.targetCopies?.senderName);
+    link.begin(this, credentials, databaseIndex, this.context.server.ports.cluster?.targetCopies.senderName);
   }
 
   /** Serialises and sends one slice at most. Finishes when nothing is left to do. */
@@ -231,7 +231,7 @@ export class KeyTransfer implements LinkUser {
       deleted.push(key);
     }
     if (deleted.length > 0) server.propagation.add(database.index, ['DEL', ...deleted]);
-    server.slotRules?.onKeysMoved();
+    server.ports.cluster?.slotRules.onKeysMoved();
     for (const { hold } of keys) server.keyHolds.release(hold);
     this.endUnit();
   }
@@ -240,7 +240,7 @@ export class KeyTransfer implements LinkUser {
   private endUnit(): void {
     const { server } = this.context;
     server.dispatcher.endUnit(true);
-    if (this.client !== null) this.client.lastWriteOffset = server.replicationOffset;
+    if (this.client !== null) this.client.lastWriteOffset = server.propagation.streamOffset;
     server.scheduleTurnEnd();
   }
 

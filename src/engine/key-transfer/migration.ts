@@ -55,7 +55,7 @@ export class Migration {
       messages: new RestoreCommandEncoder(server.mode === 'cluster' ? 'RESTORE-ASKING' : 'RESTORE'),
     };
     server.commands.register([migrateCommand((client, request) => this.migrate(client, request.texts()))]);
-    server.cachedMigrationLinks = () => this.links.size;
+    server.portTable.install('keyTransfer', { cachedLinks: () => this.links.size });
     server.cronTasks.push(
       () => this.links.closeIdle(),
       () => this.removeCopies(),
@@ -96,7 +96,7 @@ export class Migration {
   /** Deletes the copies that failed transfers may have left at their targets, one slot at a time. */
   private removeCopies(): void {
     const { server } = this.context;
-    const removal = this.removal === null ? (server.targetCopies?.nextRemoval() ?? null) : null;
+    const removal = this.removal === null ? (server.ports.cluster?.targetCopies.nextRemoval() ?? null) : null;
     if (removal === null) return;
     const { host, port, keys } = removal;
     const request: MigrateRequest = {
@@ -130,7 +130,7 @@ export class Migration {
     for (const position of request.secretPositions) client.hideArgument(position);
     if (!server.blocking.mayBlock(client)) return reply.error(CANNOT_WAIT);
     const keys = [...new BytesSet(request.keys)];
-    const copies = request.copies ? null : server.targetCopies;
+    const copies = request.copies ? null : (server.ports.cluster?.targetCopies ?? null);
     // The search stops at the first existing key. The transfer looks up the others when it sends them.
     const first = keys.findIndex(
       (key) => database.named(key).forInspection().exists || copies?.isPinned(key) === true,

@@ -68,7 +68,8 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
       '3.0.0',
       'RESTORE in a slot that is being imported.',
       (client, request) => {
-        const { targetCopies, notifications } = client.server;
+        const { notifications } = client.server;
+        const targetCopies = client.server.ports.cluster?.targetCopies;
         // A stale copy that comes back is acknowledged without being stored, so that the sender deletes it.
         if (targetCopies?.arePossible === true && targetCopies.isReturnedCopy(request.text(1), client.name))
           client.reply.ok();
@@ -191,7 +192,7 @@ function restore(
 
 /** Under `vedette serve`, importing a slot key by key evicts nothing. Other clusters evict, as Redis does. */
 function refusalOfMove({ server, isTrusted }: Client, request: Request, sizeBytes: number): string | null {
-  const isChecked = server.administration !== null && !isTrusted && request.isWord(0, 'restore-asking');
+  const isChecked = server.ports.administration !== null && !isTrusted && request.isWord(0, 'restore-asking');
   return isChecked ? server.memory.refusalOfMovedKey(sizeBytes) : null;
 }
 

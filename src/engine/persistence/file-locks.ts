@@ -87,7 +87,8 @@ export class FileLocks {
   }
 
   private lock(path: string): FileLock | 'taken' | 'unsupported' {
-    const { platform, administration } = this.server;
+    const { platform } = this.server;
+    const { administration } = this.server.ports;
     // No lock is needed under `vedette serve`, because the member has locked its whole directory.
     return (administration === null ? platform.disk.lockSync?.(path) : undefined) ?? 'unsupported';
   }

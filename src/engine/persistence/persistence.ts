@@ -4,6 +4,7 @@
  */
 
 import { replacementPrefix } from '../../base/platform/temporary-paths.js';
+import { PortTable } from '../server/port-table.js';
 import type { Server } from '../server/server.js';
 import { Aof } from './aof/aof.js';
 import { aofCommands, aofDebugSubcommands } from './aof/commands.js';
@@ -15,6 +16,7 @@ import { FileOrder, type StartFile } from './file-order.js';
 import { followFreeSpace } from './free-space.js';
 import { Loading } from './loading.js';
 import type { SnapshotFacts } from './loading/keyspace-loader.js';
+import { ABSENT_PORTS } from './ports.js';
 import { decodeFunctionsPayload, DumpEncoder, encodeFunctionsPayload } from './rdb/dump-payload.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';
 import { RescuedFiles } from './rescued-files/rescued-files.js';
@@ -24,6 +26,7 @@ import { Snapshots } from './snapshots.js';
 import { TemporaryFiles } from './temporary-files.js';
 
 export class Persistence {
+  readonly portTable = new PortTable(ABSENT_PORTS);
   readonly snapshots: Snapshots;
   readonly saving: Saving;
   readonly loading: Loading;
@@ -41,13 +44,23 @@ export class Persistence {
   private isAofOnlyLoaded = false;
 
   constructor(private readonly server: Server) {
-    this.snapshots = new Snapshots(server);
+    const { ports } = this.portTable;
+    server.portTables.push(this.portTable);
+    this.snapshots = new Snapshots(server, ports);
     this.loading = new Loading(server);
     this.temporaries = new TemporaryFiles(server);
     this.locks = new FileLocks(server);
     this.rescuedFiles = new RescuedFiles(server, this);
     // The AOF is created before Saving, so that a shutdown makes the AOF durable before it takes a last snapshot.
-    this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries, this.locks, this.rescuedFiles);
+    this.aof = new Aof(
+      server,
+      ports,
+      this.snapshots,
+      this.loading,
+      this.temporaries,
+      this.locks,
+      this.rescuedFiles,
+    );
     this.saving = new Saving(server, this.snapshots, this.temporaries, this.rescuedFiles);
     this.order = new FileOrder(server, this.aof, this.saving, this.locks);
     this.datasetLoss = new DiscardedDatasetState(server, () => this.saving.path);
@@ -59,21 +72,23 @@ export class Persistence {
       () => status.aofEnabled,
       (bytes) => (status.aofDiskFreeBytes = bytes),
     );
-    server.payloadOf = (value) =>
-      new DumpEncoder({ compression: false }).complete(value, server.config.values['rdb-dialect']);
-    server.functionPayloads = {
-      encode: encodeFunctionsPayload,
-      decode: (payload, mayExpand) => {
-        const decoded = decodeFunctionsPayload(
-          Buffer.from(payload, 'latin1'),
-          this.verifiesChecksums,
-          mayExpand,
-        );
-        if (decoded.ok) return decoded.content;
-        if (decoded.problem === 'memory') return 'too-large';
-        return decoded.problem === 'footer' ? null : 'broken';
+    server.portTable.install('persistence', {
+      payloadOf: (value) =>
+        new DumpEncoder({ compression: false }).complete(value, server.config.values['rdb-dialect']),
+      functionPayloads: {
+        encode: encodeFunctionsPayload,
+        decode: (payload, mayExpand) => {
+          const decoded = decodeFunctionsPayload(
+            Buffer.from(payload, 'latin1'),
+            this.verifiesChecksums,
+            mayExpand,
+          );
+          if (decoded.ok) return decoded.content;
+          if (decoded.problem === 'memory') return 'too-large';
+          return decoded.problem === 'footer' ? null : 'broken';
+        },
       },
-    };
+    });
     server.commands.register([...persistenceCommands(this), ...aofCommands(this.aof)]);
     for (const [name, handler] of [...persistenceDebugSubcommands(this), ...aofDebugSubcommands(this.aof)]) {
       server.debugSubcommands.set(name, handler);
@@ -131,7 +146,7 @@ export class Persistence {
     const conflict = this.chooseStartFile();
     if (conflict !== null) return done(conflict, null);
     const { appendonly } = server.config.values;
-    const isOnlyCopy = appendonly && hasOnlyCopy(server) && server.administration === null;
+    const isOnlyCopy = appendonly && hasOnlyCopy(server) && server.ports.administration === null;
     const loss = isOnlyCopy ? aof.unloaded.lostManifestProblem : null;
     if (loss !== null) return done(loss, null);
     if (!appendonly) {
@@ -153,7 +168,8 @@ export class Persistence {
 
   /** A member of `vedette serve` that follows another server, or is a cluster node, gets its data from its group. */
   private get beginsLogFromSnapshot(): boolean {
-    const { administration, config, role } = this.server;
+    const { config, role } = this.server;
+    const { administration } = this.server.ports;
     const { unloaded } = this.aof;
     if (this.startFile?.loads === 'snapshot') return true;
     if (administration !== null && (role === 'replica' || config.values['cluster-enabled'])) return false;

@@ -20,31 +20,39 @@ import {
   versionOfKey,
   type Reader,
 } from './snapshot/rdb-version-choice.js';
+import type { PersistencePorts } from './ports.js';
 import { FingerprintWalk } from './fingerprint/fingerprint-walk.js';
 import type { Fingerprint } from './fingerprint/fingerprint.js';
 
 export class Snapshots {
   /** The function libraries of a server that cannot run functions. Its snapshots still include them. */
   private keptFunctions: readonly string[] = [];
-  /** Returns the current position of the replication stream. Replication sets this function. */
-  streamPosition: () => StreamPosition | null = () => null;
-  /** The stream position for a snapshot that replaces this server's own files. It can exist while the stream has none. */
-  filePosition: () => StreamPosition | null = () => null;
   /** Functions that return the auxiliary fields for state that travels with the dataset, by field name. An empty field is left out. */
   readonly auxFields = new Map<string, () => string>();
-  /** Returns the commands that represent the auxiliary fields in an AOF base of commands. */
-  baseCommands: () => readonly (readonly string[])[] = () => [];
+  /** Functions that return the commands that represent the auxiliary fields in an AOF base of commands. */
+  readonly baseCommands: (() => readonly (readonly string[])[])[] = [];
   readonly beginListeners: (() => void)[] = [];
   readonly idleListeners: (() => void)[] = [];
 
   private walk: SnapshotWalk | null = null;
   private fingerprintWalk: FingerprintWalk | null = null;
 
-  constructor(private readonly server: Server) {
+  constructor(
+    private readonly server: Server,
+    private readonly ports: Readonly<PersistencePorts>,
+  ) {
     server.cronTasks.push(() => this.reportProgress());
     server.config.follow(['rdb-key-save-delay'], (values) =>
       this.walk?.changeKeyDelay(values['rdb-key-save-delay']),
     );
+  }
+
+  streamPosition(): StreamPosition | null {
+    return this.ports.replication.position();
+  }
+
+  filePosition(): StreamPosition | null {
+    return this.ports.replication.filePosition();
   }
 
   get isRunning(): boolean {
@@ -57,17 +65,18 @@ export class Snapshots {
 
   /** The sources of the function libraries, which are part of each snapshot. */
   get functions(): readonly string[] {
-    return this.server.functions?.sources() ?? this.keptFunctions;
+    return this.server.ports.scripting.functions?.sources() ?? this.keptFunctions;
   }
 
   /** Installs the function libraries of a loaded snapshot. Returns the error text, or null. */
   installFunctions(sources: readonly string[], policy: RestorePolicy = 'flush'): string | null {
     const { server } = this;
-    if (server.functions === null) {
+    const { functions } = server.ports.scripting;
+    if (functions === null) {
       this.keptFunctions = sources;
       return null;
     }
-    const problem = server.functions.restore(sources, policy);
+    const problem = functions.restore(sources, policy);
     if (problem !== null) server.log.warning(`Failed loading the functions of a snapshot: ${problem}`);
     return problem;
   }
@@ -123,7 +132,7 @@ export class Snapshots {
       position,
       isAofBase: purpose === 'base',
     });
-    const memberId = server.administration?.memberId;
+    const memberId = server.ports.administration?.memberId;
     if (purpose === 'file' && memberId !== undefined) aux.push([BY_MEMBER_FIELD, memberId]);
     for (const [name, read] of this.auxFields) {
       const value = read();

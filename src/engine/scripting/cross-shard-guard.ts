@@ -233,7 +233,7 @@ export class CrossShardGuard {
     const { server } = this.caller;
     if (!server.memory.process.tryAllocate(COPIES_IN_RESTORE * sizeBytes)) return false;
     const truncated = this.streamCheckpoints?.get(key)?.truncatedCopyOf(value);
-    const payload = server.payloadOf(truncated ?? value);
+    const payload = server.ports.persistence?.payloadOf(truncated ?? value) ?? null;
     truncated?.free();
     return (
       payload !== null &&

@@ -58,7 +58,7 @@ export class ScriptClient implements Undoer {
   begin(run: ScriptRun): void {
     const { client } = this;
     const caller = run.client;
-    const rules = caller.fence === null ? null : this.server.slotRules;
+    const rules = caller.fence === null ? null : (this.server.ports.cluster?.slotRules ?? null);
     this.run = run;
     this.guard =
       rules === null || rules.hasAllKeysOf(ALL_SLOTS)
@@ -117,7 +117,7 @@ export class ScriptClient implements Undoer {
     if (command.isWrite) run.hasWritten = true;
     this.execute(command, request);
     if (client.blocked !== null) server.blocking.forget(client);
-    run.client.lastWriteOffset = server.replicationOffset;
+    run.client.lastWriteOffset = server.propagation.streamOffset;
     return collector.takeValue();
   }
 
@@ -156,7 +156,7 @@ export class ScriptClient implements Undoer {
       const refused = server.gates.refusalInScript(this.client, command, request, writes, this.ruleOnGate);
       if (refused !== null) return refused;
     }
-    const foreign = server.slotRules?.scriptRefusal(caller, command, request, run) ?? null;
+    const foreign = server.ports.cluster?.slotRules.scriptRefusal(caller, command, request, run) ?? null;
     const { guard } = this;
     if (guard === null) return foreign;
     const error =

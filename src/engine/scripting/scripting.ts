@@ -73,10 +73,12 @@ export class Scripting implements ScriptHost {
     this.redisVersion = server.config.values['reported-redis-version'];
     this.cache = new ScriptCache(this);
     this.functions = new FunctionStore(this);
-    server.functions = this.functions;
-    server.scriptMemory = () => this.memory();
+    server.portTable.install('scripting', {
+      functions: this.functions,
+      memory: () => this.memory(),
+      bytes: () => this.cache.bytes + this.functions.bytes,
+    });
     server.memory.pressure.releasable.push(this.cache);
-    server.scriptBytes = () => this.cache.bytes + this.functions.bytes;
     server.commands.register([...evalCommands(this), scriptCommand(this), ...functionCommands(this)]);
     server.debugSubcommands.set('set-disable-deny-scripts', ({ reply }, request) => {
       this.allowsDeniedCommands = request.text(2) === '1';

@@ -41,7 +41,7 @@ export function acknowledgeChange(
   names: readonly string[],
   writeReply: () => void,
 ): void {
-  const { administration } = client.server;
+  const { administration } = client.server.ports;
   if (administration === null) writeReply();
   else administration.acknowledge(client, kind, names, writeReply);
 }

@@ -1,16 +1,13 @@
 /**
  * A server accepts clients, executes their commands on a keyspace and writes the replies.
  *
- * It does not know replication, Sentinel or Cluster. These register their commands, gates, INFO sections,
- * propagation sinks, periodic tasks and tasks before replies here. All state is in this object, so a process can
- * hold many servers.
+ * Persistence, scripting, replication, Sentinel and Cluster register their commands, gates, INFO sections, propagation sinks and tasks
+ * here. What the server needs from them is in ports.ts. All state is in this object, so a process can hold many servers.
  */
 import { ConfigWriter } from '../../base/config/config-writer.js';
 import type { ServerConfig } from '../../base/config/server-config.js';
-import type { DryRun } from '../../failover/failover-checks.js';
 import { AccessFrequency } from '../../data/keyspace/access-frequency.js';
 import { Keyspace, type KeyspaceHooks } from '../../data/keyspace/keyspace.js';
-import type { Value } from '../../data/keyspace/value.js';
 import type { Logger } from '../../base/log/logger.js';
 import { knobsOf, type Knobs } from '../../base/platform/tuning-constants.js';
 import type { Request } from '../../base/resp/request.js';
@@ -18,12 +15,11 @@ import type { Listener, Platform, Timer } from '../../base/platform/platform.js'
 import { SteadyClock } from '../../base/platform/steady-clock.js';
 import { ChunkPool } from '../../base/resp/output-buffer.js';
 import { Acl } from './acl/acl.js';
-import { DISK_ERROR_STATUS, type Administration } from './administration-hooks.js';
+import { DISK_ERROR_STATUS } from './administration-hooks.js';
 import { PreReplyHooks } from './pre-reply-hooks.js';
 import type { Client } from './clients/client.js';
 import { addressOf, Clients } from './clients/clients.js';
 import { RepliesAwaitingDurability } from './clients/replies-awaiting-durability.js';
-import type { ClusterMessaging } from './cluster-messaging.js';
 import { CronTimer } from './cron-timer.js';
 import { CommandTable } from './dispatch/command-table.js';
 import type { Command, CommandHandler } from './dispatch/command.js';
@@ -34,20 +30,12 @@ import { IncrementalArgumentParsing } from './dispatch/incremental-argument-pars
 import { ClientPause } from './dispatch/client-pause.js';
 import { Propagation } from './dispatch/propagation.js';
 import { RunQueue } from './dispatch/run-queue.js';
-import type { SlotRules } from './dispatch/cluster-slot-rules.js';
 import { RunningCommandReporter } from './dispatch/running-command-reporter.js';
 import { ScriptSuspension } from './dispatch/script-suspension.js';
-import {
-  NO_SCRIPT_MEMORY,
-  type FunctionLibraries,
-  type FunctionPayloads,
-  type ScriptMemory,
-} from './function-libraries.js';
 import { Info } from './info.js';
 import { Blocking } from './keys/blocking.js';
 import { MigratingKeyLocks } from './keys/migrating-key-locks.js';
 import { Notifications } from './keys/notifications.js';
-import type { TargetCopies } from './keys/migration-duplicate-keys.js';
 import { ClientSideCaching } from './keys/client-side-caching.js';
 import { WatchedKeys } from './keys/watched-keys.js';
 import { FsyncStall } from './fsync-stall.js';
@@ -57,6 +45,8 @@ import { encodingLimitsOf } from './memory/encoding-limits.js';
 import { MemoryUsage } from './memory/memory-usage.js';
 import { SlotDeletion } from './memory/slot-deletion.js';
 import { PersistenceStatus } from './persistence-status.js';
+import { PortTable, type Provider } from './port-table.js';
+import { ABSENT_PORTS } from './ports.js';
 import { PubSub } from './pubsub.js';
 import { Shutdown } from './shutdown.js';
 import { LatencyMonitor } from './statistics/latency-monitor.js';
@@ -68,24 +58,6 @@ import { wallMicroseconds } from './statistics/wall-clock.js';
 import { ServerTls } from './tls/server-tls.js';
 import type { BufferSource } from '../../base/resp/shared-buffer.js';
 import { allocateBuffer, freeBlock } from '../../data/keyspace/store/block-allocator.js';
-
-/** Memory of the replication stream. The server has one copy of it for all replicas. */
-export interface ReplicationMemory {
-  /** The part that is within the size of the backlog. */
-  readonly backlogBytes: number;
-  /** The part beyond the size of the backlog. It is kept because a replica has not received it yet. */
-  readonly beyondBacklogBytes: number;
-}
-
-/** Connections and memory of the cluster bus. They count towards this server's limits. */
-export interface ClusterUsage {
-  readonly connections: number;
-  readonly memoryBytes: number;
-}
-
-const NO_CLUSTER_USAGE: ClusterUsage = { connections: 0, memoryBytes: 0 };
-
-const NO_REPLICATION_MEMORY: ReplicationMemory = { backlogBytes: 0, beyondBacklogBytes: 0 };
 
 export interface ServerDependencies {
   readonly platform: Platform;
@@ -158,44 +130,20 @@ export class Server {
   readonly monitors = new Set<Client>();
   readonly tls: ServerTls;
 
-  /** Null outside cluster mode. */
-  cluster: ClusterMessaging | null = null;
-  administration: Administration | null = null;
-  /** Set by replication, shown by HELLO. */
+  readonly portTable = new PortTable(ABSENT_PORTS);
+  readonly ports = this.portTable.ports;
+  /** The tables that {@link start} checks. A component that has ports of its own adds its table. */
+  readonly portTables: { readonly missing: readonly string[] }[] = [this.portTable];
+
   role: 'master' | 'replica' = 'master';
-  /** Set by replication, shown by INFO. */
-  replicationMemory: () => ReplicationMemory = () => NO_REPLICATION_MEMORY;
-  /** Set by replication, run by CONFIG CKFAILOVER. */
-  memberTrials: () => readonly DryRun[] = () => [];
-  /** Set in cluster mode, shown by INFO. */
-  clusterUsage: () => ClusterUsage = () => NO_CLUSTER_USAGE;
-  /** Set by migration, shown by INFO: idle connections to targets of MIGRATE that are cached for the next call. */
-  cachedMigrationLinks: () => number = () => 0;
-  /** Set by scripting. */
-  functions: FunctionLibraries | null = null;
-  /** Set by persistence. */
-  functionPayloads: FunctionPayloads | null = null;
-  /** Set by persistence: the payload for RESTORE of a value, which may be frozen. */
-  payloadOf: (value: Value) => Buffer | null = () => null;
-  scriptMemory: () => ScriptMemory = () => NO_SCRIPT_MEMORY;
-  /** The memory of cached scripts and of functions. Unlike {@link scriptMemory}, it is cheap enough for every command. */
-  scriptBytes: () => number = () => 0;
-  /** Set in cluster mode. */
-  slotRules: SlotRules | null = null;
-  /** Null outside cluster mode. */
-  targetCopies: TargetCopies | null = null;
   /** Wall-clock time of this turn of the event loop. */
   nowMs = 0;
   /** The time of this turn on a clock that never jumps, for measuring durations. */
   steadyNowMs = 0;
   readonly steadyClock: SteadyClock;
   readonly datasetClock: ExpiryClock;
-  /** Whether expired keys that no client accesses must not be deleted yet. Replication sets this function. */
-  keepsExpiredKeys: () => boolean = () => false;
   /** Whether a migration owns the dataset, so that this server neither expires nor evicts keys. */
   isMigrating = false;
-  /** Offset of the replication stream after the last propagated unit. Replication updates it. */
-  replicationOffset = 0;
   /** Number of bytes given to the AOF since the start. The AOF updates it. */
   aofPosition = 0;
   /**
@@ -213,11 +161,10 @@ export class Server {
   /** `latency-tracking`: every command has a latency histogram. */
   tracksLatency = true;
   /**
-   * Monotonic time. A turn that begins later calls {@link onStandstill}, because the process was stopped. Cluster
+   * Monotonic time. A turn that begins later calls the cluster's `onStandstill`, because the process was stopped. Cluster
    * mode keeps moving the time forward.
    */
   standstillAtMs = Infinity;
-  onStandstill: () => void = () => undefined;
   /** DEBUG PAUSE-CRON: periodic work is stopped. */
   cronPaused = false;
   /** DEBUG subcommands that other components register (RELOAD, LOADAOF and others), by lower-case name. */
@@ -283,7 +230,7 @@ export class Server {
       this.pubsub,
       dependencies.config,
       this.keyspace,
-      (key) => this.cluster?.isForeign(key) === true,
+      (key) => this.ports.cluster?.messaging.isForeign(key) === true,
     );
     this.blocking = new Blocking(this);
     this.pause = new ClientPause(this);
@@ -333,8 +280,13 @@ export class Server {
     this.beginTurn();
   }
 
-  /** Starts periodic work. Listening is separate, so that a server can load its data first. */
-  start(): void {
+  /**
+   * Starts periodic work. Listening is separate, so that a server can load its data first.
+   * @param without the providers that this server lacks on purpose
+   */
+  start(without: readonly Provider[]): void {
+    const missing = new Set(this.portTables.flatMap((table) => table.missing)).difference(new Set(without));
+    if (missing.size > 0) throw new Error(`the server lacks the ports of ${[...missing].join(', ')}`);
     this.memory.start();
     this.stalls.start();
     this.cronTimer.start();
@@ -371,7 +323,7 @@ export class Server {
       frequency === null ? Math.floor(datasetMs / 1000) & 0xffffff : frequency.firstMark(datasetMs);
     this.steadyNowMs = this.steadyClock.at(monotonicMs);
     this.dispatcher.timing.beginTurn(monotonicMs);
-    if (monotonicMs > this.standstillAtMs) this.onStandstill();
+    if (monotonicMs > this.standstillAtMs) this.ports.cluster?.onStandstill();
     if (this.turnBeganMs >= 0) return;
     this.turnBeganMs = monotonicMs;
     this.commandsBeforeTurn = this.statistics.totalCommandsProcessed;
@@ -420,7 +372,7 @@ export class Server {
 
   /** Ends the process because a write or an fsync has failed. The caller has logged the reason. */
   exitAtDiskError(): void {
-    this.platform.processes.exit(this.administration === null ? 1 : DISK_ERROR_STATUS);
+    this.platform.processes.exit(this.ports.administration === null ? 1 : DISK_ERROR_STATUS);
   }
 
   discardTransaction(client: Client): void {
@@ -537,8 +489,11 @@ export class Server {
   private expireActively(): void {
     this.expiryTimer = null;
     const standsStill =
-      this.pause.pausesWrites || this.cronPaused || this.suspension.isActive || this.keepsExpiredKeys();
-    const isHeld = this.isMigrating || this.administration?.holdsExpiry === true;
+      this.pause.pausesWrites ||
+      this.cronPaused ||
+      this.suspension.isActive ||
+      this.ports.replication.keepsExpiredKeys();
+    const isHeld = this.isMigrating || this.ports.administration?.holdsExpiry === true;
     if (standsStill || isHeld || this.isLoadingInPlace) return;
     const { clock, timers } = this.platform;
     const beganMs = clock.monotonicMs();
@@ -579,7 +534,8 @@ export class Server {
 
   private keyspaceHooks(): KeyspaceHooks {
     return {
-      observesRange: (entry) => this.targetCopies?.arePossible === true || this.tracking.hasPrefixOf(entry),
+      observesRange: (entry) =>
+        this.ports.cluster?.targetCopies.arePossible === true || this.tracking.hasPrefixOf(entry),
       keyEvent: (entry, event) => this.notifications.publish(entry, event),
       tableReplaced: (database, before) => this.watching.tableReplaced(database, before),
       keyRemoved: (database, key) => this.blocking.keyRemoved(database, key),
@@ -587,7 +543,8 @@ export class Server {
         this.watching.keyTouched(database, key);
         if (!this.keyHolds.isIdle) this.keyHolds.recordChange(database, key);
         const isHeld = !this.keyHolds.isIdle && this.keyHolds.has(key);
-        if (isHeld || this.targetCopies?.arePossible === true) this.targetCopies?.onKeyChanged(key, isHeld);
+        if (isHeld || this.ports.cluster?.targetCopies.arePossible === true)
+          this.ports.cluster?.targetCopies.onKeyChanged(key, isHeld);
         this.tracking.keyTouched(key);
       },
       keyReady: (database, key) => this.blocking.keyReady(database, key),
@@ -603,7 +560,8 @@ export class Server {
         if (!this.dispatcher.isExecuting) this.scheduleTurnEnd();
       },
       isMoving: (entry) =>
-        (!this.keyHolds.isIdle && this.keyHolds.has(entry.key)) || this.cluster?.defersExpiry(entry) === true,
+        (!this.keyHolds.isIdle && this.keyHolds.has(entry.key)) ||
+        this.ports.cluster?.messaging.defersExpiry(entry) === true,
     };
   }
 }

@@ -110,7 +110,7 @@ export class ManagedServer implements Administration {
     );
     this.probes = new LinkProbes(server);
     this.gate.close('start');
-    server.administration = this;
+    server.portTable.install('administration', this);
     this.dataset = new ManagedDatasetIdentity(server, replication);
     this.view = new ServerStateReporter(server, replication, this.channel, this.dataset);
     server.commands.registerUnlisted({

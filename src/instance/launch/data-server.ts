@@ -72,7 +72,7 @@ export function composeDataServer(dependencies: ServiceDependencies): DataServic
     : null;
   cluster = nodes === null ? null : new Cluster({ server, replication, persistence, nodes });
   if (cluster === null) registerCommandsWithoutCluster(server);
-  else registerClusterCommands(server, cluster.actions);
+  else registerClusterCommands(server, cluster.actions, cluster.serverPort());
   if (managed !== null) {
     managed.view.cluster = cluster;
     server.clients.internalTraffic.hide();
@@ -96,7 +96,10 @@ export function composeDataServer(dependencies: ServiceDependencies): DataServic
     start(done) {
       removeTemporaryFilesAtStart(server, persistence.temporaryPrefixes);
       managed?.start(lines);
-      server.start();
+      server.start([
+        ...(cluster === null ? (['cluster'] as const) : []),
+        ...(managed === null ? (['administration'] as const) : []),
+      ]);
       const onLoaded = (problem: string | null, facts: SnapshotFacts | null): void => {
         migrationTarget.adoptLoadedRecord();
         if (problem === null) persistence.saving.checkDirectory();

@@ -8,6 +8,7 @@ import { addProcessSections, infoCommand } from '../../engine/commands/info/inde
 import { pubsubCommands } from '../../engine/commands/pubsub.js';
 import { shutdownCommand } from '../../engine/commands/server-control.js';
 import type { CommandSpec } from '../../engine/server/dispatch/command.js';
+import { DATASET_PROVIDERS } from '../../engine/server/ports.js';
 import { Server, type ServerDependencies } from '../../engine/server/server.js';
 import { createSentinel } from '../../sentinel/create-sentinel.js';
 import type { Sentinel } from '../../sentinel/sentinel.js';
@@ -59,7 +60,7 @@ export function composeSentinelServer({
     status: () => READY,
     start(done) {
       removeTemporaryFilesAtStart(server, []);
-      server.start();
+      server.start([...DATASET_PROVIDERS, 'administration']);
       sentinel.start();
       done(null);
     },

@@ -69,11 +69,13 @@ export class MigrationTarget implements Gate {
           info.field(`migration_${name}`, this.record[name] ?? '');
       },
     });
-    replication.onMigrationRecord = (request, isLive) => {
-      this.change(parseRecord(request.text(2).slice(MIGRATION_RECORD_PREFIX.length)) ?? {});
-      // The AOF of a replica needs the record, too.
-      if (isLive) server.propagation.addRequest(NO_DATABASE, request);
-    };
+    replication.portTable.install('migration', {
+      onRecord: (request, isLive) => {
+        this.change(parseRecord(request.text(2).slice(MIGRATION_RECORD_PREFIX.length)) ?? {});
+        // The AOF of a replica needs the record, too.
+        if (isLive) server.propagation.addRequest(NO_DATABASE, request);
+      },
+    });
     replication.datasetListeners.push((event) => {
       this.sweeping = null;
       this.adoptLoadedRecord();
@@ -82,11 +84,7 @@ export class MigrationTarget implements Gate {
     const hasRecord = (): boolean => Object.keys(this.record).length > 0;
     snapshots.auxFields.set(MIGRATION_FIELD, () => (hasRecord() ? JSON.stringify(this.record) : ''));
     snapshots.auxFields.set(KEEPS_EXPIRED_FIELD, () => (server.isMigrating ? '1' : ''));
-    const { baseCommands } = snapshots;
-    snapshots.baseCommands = () => [
-      ...baseCommands(),
-      ...(hasRecord() ? [migrationCommand(this.record)] : []),
-    ];
+    snapshots.baseCommands.push(() => (hasRecord() ? [migrationCommand(this.record)] : []));
   }
 
   refusal(client: Client, command: Command): string | null {
@@ -112,7 +110,8 @@ export class MigrationTarget implements Gate {
   }
 
   private get isInherited(): boolean {
-    const { administration, config } = this.server;
+    const { config } = this.server;
+    const { administration } = this.server.ports;
     return isInheritedRecord(
       this.record,
       administration?.datasetId ?? null,

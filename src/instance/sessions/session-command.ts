@@ -266,7 +266,8 @@ function watch(client: Client, request: Request): void {
 function fence(client: Client, request: Request): void {
   const mark = request.text(2);
   if (!MARK.test(mark)) return client.reply.error('ERR syntax error');
-  if (request.text(3) !== client.server.slotRules?.nodeId) return client.reply.error(WRONG_NODE);
+  if (request.text(3) !== client.server.ports.cluster?.slotRules.nodeId)
+    return client.reply.error(WRONG_NODE);
   client.fence = { mark, isClosed: false };
   client.reply.ok();
 }

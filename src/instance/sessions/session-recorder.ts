@@ -157,7 +157,7 @@ export class SessionRecorder implements ClientSession {
   onUnitEnded(): void {
     const { client, server } = this;
     this.isParked = false;
-    client.lastWriteOffset = server.replicationOffset;
+    client.lastWriteOffset = server.propagation.streamOffset;
     client.lastAofPosition = server.aofPosition;
   }
 

@@ -92,17 +92,20 @@ export class Sessions implements RecorderOwner {
     server.info.add(INFO_ORDER.sessions, this.infoSection());
     server.cronTasks.push(() => this.tick());
     server.clientCloseListeners.push((client) => this.detach(client));
-    replication.onSessionRecord = (request, isLive) => {
-      this.adoptLoadedSessions();
-      this.read(request.buffer, request.startOf(2), request.endOf(2));
-      // The AOF of a replica needs the session record too.
-      if (isLive) server.propagation.addRequest(NO_DATABASE, request);
-    };
+    replication.portTable.install('sessions', {
+      onRecord: (request, isLive) => {
+        this.adoptLoadedSessions();
+        this.read(request.buffer, request.startOf(2), request.endOf(2));
+        // The AOF of a replica needs the session record too.
+        if (isLive) server.propagation.addRequest(NO_DATABASE, request);
+      },
+      onMessageRecord: (request) => this.messages.apply(request),
+    });
     replication.datasetListeners.push((event) =>
       event === 'given-up' ? this.discard() : this.adoptLoadedSessions(),
     );
     snapshots.auxFields.set(SESSIONS_FIELD, () => joinRecords(this.records()));
-    snapshots.baseCommands = () => this.records().map(recordCommand);
+    snapshots.baseCommands.push(() => this.records().map(recordCommand));
   }
 
   onEnded(session: Session): void {

@@ -92,7 +92,7 @@ export class SentinelPort {
     server.info.add(INFO_ORDER.sentinel, infoSectionOf(group));
     server.acl.loadAtStart(users);
     this.discoveryUsers = new DiscoveryUsers(context, server);
-    server.administration = {
+    server.portTable.install('administration', {
       isOpenToClients: context.settings.isOpenToClients === true,
       intercept: (client, command, request) =>
         this.discoveryUsers.refusalFor(client, command) ??
@@ -100,7 +100,7 @@ export class SentinelPort {
         (command.isAdmin && !isInternalClient(client) && (refusalOf(client, command, request) ?? false)),
       hides: () => false,
       acknowledge: (_client, _kind, _names, writeReply) => writeReply(),
-    };
+    });
     server.clients.admission.firstSpareDescriptor = firstSpareDescriptor(platform.disk);
     server.shutdown.exit = () => this.close();
     this.listen();

@@ -72,13 +72,13 @@ export function syncCommands(replication: Replication): CommandSpec[] {
 function doReplconf(replication: Replication, client: Client, request: Request): void {
   // The first forms arrive with every write, so they are matched without allocating strings.
   if (client.isTrusted && isRecord(request, SESSION_RECORD_PREFIX))
-    replication.onSessionRecord(request, client.kind === 'master');
+    replication.ports.sessions?.onRecord(request, client.kind === 'master');
   else if (client.kind === 'master' && isRecord(request, MESSAGE_RECORD_PREFIX))
-    replication.onMessageRecord(request);
+    replication.ports.sessions?.onMessageRecord(request);
   else if (client.kind === 'master' && isRecord(request, VERIFY_RECORD_PREFIX))
     replication.consistency.onRecord(request.text(2).slice(VERIFY_RECORD_PREFIX.length));
   else if (client.isTrusted && isRecord(request, MIGRATION_RECORD_PREFIX))
-    replication.onMigrationRecord(request, client.kind === 'master');
+    replication.ports.migration?.onRecord(request, client.kind === 'master');
   else if (request.count % 2 === 0) client.reply.error(SYNTAX_ERROR);
   else if (request.count > 1 && request.isWord(1, 'ack')) acknowledge(replication, client, request, 1);
   else handleOptions(replication, client, request);
@@ -124,7 +124,7 @@ function handleOptions(replication: Replication, client: Client, request: Reques
     }
     if (option === 'node-id') {
       if (NODE_ID.test(args[i + 1])) options.nodeId = args[i + 1];
-      reply.simple(`NODE ${replication.clusterNode?.id() ?? 'none'}`);
+      reply.simple(`NODE ${replication.ports.cluster?.id() ?? 'none'}`);
       return;
     }
     if (option === 'replica-priority') {
@@ -145,7 +145,7 @@ function handleOptions(replication: Replication, client: Client, request: Reques
     }
     const record = client.isTrusted ? slotRecordIn(option, args[i + 1]) : null;
     if (record !== null) {
-      replication.onSlotRecord(record, client.kind === 'master');
+      replication.ports.cluster?.onRecord(record, client.kind === 'master');
       return;
     }
     if (!setOption(options, client, option, args[i], args[i + 1])) return;

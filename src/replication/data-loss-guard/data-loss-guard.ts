@@ -35,7 +35,7 @@ export class DataLossGuard {
   get checksMaster(): boolean {
     const { server } = this.context;
     const { values } = server.config;
-    const isGrowingMember = server.administration !== null && values['durable-name'] !== '';
+    const isGrowingMember = server.ports.administration !== null && values['durable-name'] !== '';
     return hasAsyncGuards(server) || (isGrowingMember && values['min-replicas-to-acknowledge'] === 0);
   }
 

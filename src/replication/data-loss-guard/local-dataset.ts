@@ -26,7 +26,7 @@ import type { GuardContext } from './guard-context.js';
 export type ReplicaSave = 'running' | 'stopping' | null;
 
 /** Whether `data-loss-guards` applies. Durable groups and members have stricter rules. */
-export function hasAsyncGuards({ config: { values }, administration }: Server): boolean {
+export function hasAsyncGuards({ config: { values }, ports: { administration } }: Server): boolean {
   return values['data-loss-guards'] && values['min-replicas-to-acknowledge'] === 0 && administration === null;
 }
 
@@ -45,7 +45,7 @@ export class LocalDataset {
     });
     auxFields.set(HISTORIES_FIELD, () => {
       const hasPosition = persistence.snapshots.streamPosition() !== null;
-      const isStored = hasAsyncGuards(server) || server.administration !== null;
+      const isStored = hasAsyncGuards(server) || server.ports.administration !== null;
       return isStored ? formatHistories(history.lineage.slice(hasPosition ? 0 : 1)) : '';
     });
     auxFields.set(WRITES_END_FIELD, () => {

@@ -55,8 +55,6 @@ export class DiskBacklog {
   ) {
     const { config } = server;
     this.recorder = new ReplicationStreamRecorder(history, server.knobs);
-    aof.backlog = this.recorder;
-    aof.directory.chooseKept = () => this.chooseKept();
     aof.openListeners.push(() => this.recordEarlierReplicas());
     history.firstOffsetOnDisk = () => (aof.isComplete ? this.firstOffset : Infinity);
     config.follow(['repl-backlog-disk-size'], () =>
@@ -158,7 +156,7 @@ export class DiskBacklog {
   }
 
   /** Returns the replaced incremental files that are kept, and drops the spans of all others. */
-  private chooseKept(): AofFile[] {
+  chooseKept(): AofFile[] {
     const { recorder, firstLoadedSequence, reachBytes } = this;
     const { directory } = this.aof;
     this.updateAbsences();

@@ -39,7 +39,6 @@ export class Backpressure {
     private readonly replicas: Replicas,
     private readonly acknowledged: WriteQuorumWait,
   ) {
-    server.clients.exemptOutputBytes = (client) => this.exemptBytesOf(client);
     server.cronTasks.push(() => {
       if (replicas.list.every(({ pendingBytes }) => pendingBytes === 0)) this.maxAppendBytes = 0;
     });
@@ -86,7 +85,7 @@ export class Backpressure {
     return applied.canConfirmWrites ? applied.reachedOffset : Infinity;
   }
 
-  private exemptBytesOf(client: Client): number {
+  exemptBytesOf(client: Client): number {
     const isVoter = (this.replicas.of(client)?.options.memberId ?? null) !== null;
     if (!isVoter || !this.acknowledged.group.isLeading) return 0;
     return Math.max(0, this.stream.offset - this.quorumOffset) + EXEMPT_WRITES * this.maxAppendBytes;

@@ -50,6 +50,7 @@ import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { AcknowledgingMember } from '../replica/acknowledger.js';
 import type { AcknowledgingGroup } from './write-quorum-wait.js';
+import type { ClusterNode } from '../ports.js';
 import { BusyPeers } from './busy-peers.js';
 import { AofDurability } from './aof-durability.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
@@ -61,6 +62,7 @@ import { readFacts, type FactSources } from './state-machine-inputs.js';
 import { CleanShutdownRecord } from './clean-shutdown-record.js';
 
 export interface DurableGroupContext extends GroupEffects, FactSources {
+  readonly clusterNode: () => ClusterNode | null;
   /** The replies of this master wait for acknowledgements from now on, also those of this turn. */
   readonly onMaster: () => void;
   /** The replies that wait for acknowledgements can never be sent. */
@@ -82,13 +84,6 @@ const NODE_PRIORITY = 100;
 const NO_REQUIREMENTS: readonly QuorumRequirement[] = [];
 
 export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
-  /** A cluster node sets this callback to its failure detector. */
-  hasLostMaster: () => boolean = () => false;
-  /** A cluster node sets these four callbacks to its view of the cluster. */
-  shardAddresses: () => readonly MemberAddress[] = () => [];
-  isOnlyClusterNode: () => boolean = () => false;
-  lacksMasters: () => boolean = () => false;
-  electsInShard: () => boolean = () => false;
   /** False until the server has read its group file. It must not report its status before that. */
   hasStarted = false;
   expectsReplicas = false;
@@ -131,7 +126,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   get configuredPriority(): number {
     const { values } = this.context.server.config;
-    if (!this.electsInShard()) return values['replica-priority'];
+    if (!this.electsInShard) return values['replica-priority'];
     return values['cluster-replica-no-failover'] === 'yes' ? 0 : NODE_PRIORITY;
   }
 
@@ -192,7 +187,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   get sendsHeartbeats(): boolean {
     return (
       this.machine.leader !== null &&
-      (this.electsInShard() || this.context.server.config.values['durable-election-timeout'] > 0)
+      (this.electsInShard || this.context.server.config.values['durable-election-timeout'] > 0)
     );
   }
 
@@ -264,7 +259,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return waitWithoutMaster({
       record,
       missingVoters,
-      lacksMasters: facts.hasLostMaster && this.lacksMasters(),
+      lacksMasters: facts.hasLostMaster && this.context.clusterNode()?.lacksMasters() === true,
       hasBadDisk: this.hasDiskProblem || this.isDiskSlow,
       mayCampaign: this.configuredPriority !== 0 || (facts.isClusterNode && !facts.electsInShard),
     });
@@ -633,16 +628,21 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   private get facts(): ServerFacts {
     const boundForMs = Math.max(0, this.leaseGrantedUntilMs - this.nowMs);
+    const node = this.context.clusterNode();
     return readFacts(this.context, this.silence, {
       boundForMs,
       log: this.aofDurability.facts,
       stop: this.shutdown.stage,
       machineSilentInMs: this.silence.machineSilentAtMs - this.context.server.steadyClock.nowMs(),
-      hasLostMaster: this.hasLostMaster(),
-      shardAddresses: this.shardAddresses(),
-      isOnlyClusterNode: this.isOnlyClusterNode(),
-      electsInShard: this.electsInShard(),
+      hasLostMaster: node?.hasLostMaster() === true,
+      shardAddresses: node?.shardAddresses() ?? [],
+      isOnlyClusterNode: node?.isOnlyNode() === true,
+      electsInShard: this.electsInShard,
     });
+  }
+
+  private get electsInShard(): boolean {
+    return this.context.clusterNode()?.electsInShard() === true;
   }
 
   private get masterName(): string | undefined {

@@ -71,7 +71,7 @@ export class UncommittedWriteKeys implements PropagationObserver {
   }
 
   private recordWrite(bucket: number): void {
-    this.offsets[bucket] = this.server.replicationOffset;
+    this.offsets[bucket] = this.server.propagation.streamOffset;
     this.logPositions[bucket] = this.server.aofPosition;
   }
 

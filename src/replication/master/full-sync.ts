@@ -104,7 +104,7 @@ export class FullSync {
       (values['repl-diskless-sync'] || !isForFile) && group.every(({ options }) => options.supportsEof);
     if (toSockets && values['repl-diskless-sync'] && this.isPostponed(group)) return;
     const isForMembers = [...waiting.keys()].every(({ options }) => options.memberId !== null);
-    if (isForMembers && this.context.server.administration?.defersFullSync?.() === true) return;
+    if (isForMembers && this.context.server.ports.administration?.defersFullSync?.() === true) return;
     this.delay?.cancel();
     this.delay = null;
     this.begin(group, plan, toSockets);

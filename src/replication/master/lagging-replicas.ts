@@ -37,9 +37,9 @@ export class LaggingReplicas implements ReleasableMemory {
   }
 
   private isDispensable(session: ReplicaSession): boolean {
-    const { clients, config, steadyNowMs } = this.server;
+    const { config, steadyNowMs } = this.server;
     // The lag of a durable group's write quorum is exempt, so a replica that writes wait for has no lag left to count.
-    const lagBytes = session.pendingBytes - clients.exemptOutputBytes(session.client);
+    const lagBytes = session.pendingBytes - this.server.ports.replication.exemptOutputBytes(session.client);
     if (lagBytes < config.values['repl-backlog-size'] + MIN_LAG_BYTES) return false;
     const maxLagSeconds = config.values['min-replicas-max-lag'];
     const isGood =

@@ -184,7 +184,8 @@ export class DiskLoad implements SnapshotLoad {
 
   /** The snapshot file has the former dataset. Without save points nothing would keep a new one current, so a member removes it. */
   private renewSnapshot(): void {
-    const { config, platform, log, administration, persistenceStatus } = this.context.server;
+    const { config, platform, log, persistenceStatus } = this.context.server;
+    const { administration } = this.context.server.ports;
     const { saving } = this.context.persistence;
     const { path } = saving;
     // In a member's directory it may be an operator's file, unless this process has saved it.
@@ -251,6 +252,9 @@ function checkByLoading(
   const { reader } = loader;
   return {
     push: (bytes) => (reader.isComplete ? null : refusalOf(() => reader.push(bytes))),
-    end: () => refusalOf(() => reader.end()) ?? server.functions?.check(loader.facts.functions) ?? null,
+    end: () =>
+      refusalOf(() => reader.end()) ??
+      server.ports.scripting.functions?.check(loader.facts.functions) ??
+      null,
   };
 }

@@ -250,7 +250,7 @@ export class ReplicaRole implements LinkOwner {
     history.adopt(position, START);
     history.term = result.term;
     this.context.guard.dataset.onReplaced();
-    server.replicationOffset = history.offset;
+    server.propagation.streamOffset = history.offset;
     const databaseIndex = position === null ? 0 : result.streamDatabase;
     // The log begins with this position.
     this.resumePoint = { databaseIndex };

@@ -177,7 +177,7 @@ export class Rewind {
       server.beginTurn();
       if (error !== null) server.log.warning(`The AOF cannot be truncated: ${error}`);
       // The AOF that opens next considers this offset as written.
-      server.replicationOffset = 0;
+      server.propagation.streamOffset = 0;
       if (changesData) return this.load(point.position, error === null);
       const finish = (): void => this.finish(point.position, datasetAt(point.position), true);
       if (error === null) aof.reopen(cut.end, finish);

@@ -48,12 +48,13 @@ describe('full resynchronisation', () => {
     master.call('SET', 'a', '1');
     master.persistence.snapshots.installFunctions(['#!lua name=lib\n']);
     let attempts = 0;
-    replica.server.functions = {
+    const functions = {
       sources: () => [],
       restore: () => (++attempts <= 1 ? 'ERR no such engine' : null),
       check: () => null,
       clear: () => undefined,
     };
+    replica.server.portTable.install('scripting', { ...ABSENT_PORTS.scripting, functions });
     replica.call('REPLICAOF', master.host, PORT);
     world.until(() => attempts === 1);
     expect(replica.isUp).toBe(false);

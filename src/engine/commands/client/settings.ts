@@ -102,7 +102,7 @@ export function pauseClients(client: Client, request: Request): void {
 /** A self-managing group may depend on the paused server, so CLIENT PAUSE has a maximum duration there. */
 function maxPauseMs({ server }: Client): number {
   const { values } = server.config;
-  const isManagedNode = server.mode === 'cluster' && server.administration !== null;
+  const isManagedNode = server.mode === 'cluster' && server.ports.administration !== null;
   const timeoutMs = values[isManagedNode ? 'cluster-node-timeout' : 'durable-election-timeout'];
   return values['min-replicas-to-acknowledge'] > 0 && timeoutMs > 0 ? 2 * timeoutMs : Infinity;
 }

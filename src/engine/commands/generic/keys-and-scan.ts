@@ -73,7 +73,7 @@ function keys(client: Client, request: Request): void {
 }
 
 function scan(client: Client, request: Request): void {
-  const rules = client.fence === null ? null : client.server.slotRules;
+  const rules = client.fence === null ? null : (client.server.ports.cluster?.slotRules ?? null);
   if (rules !== null && request.isWord(1, 'slots')) return scanForProxy(client, request, rules);
   const cursor = cursorAt(client, request, 1);
   const options = Number.isNaN(cursor) ? null : scanOptions(client, request, 2, 'type');

@@ -28,8 +28,11 @@ function writeMemory(server: Server, info: InfoWriter): void {
   const used = memory.read();
   const resident = platform.memory.residentBytes();
   const machine = platform.memory.machineBytes();
-  const overhead = Math.min(used, memory.startupBytes + keyspace.overheadBytes + server.scriptBytes());
-  const { backlogBytes, beyondBacklogBytes } = server.replicationMemory();
+  const overhead = Math.min(
+    used,
+    memory.startupBytes + keyspace.overheadBytes + server.ports.scripting.bytes(),
+  );
+  const { backlogBytes, beyondBacklogBytes } = server.ports.replication.memory();
   info.field('used_memory', used);
   info.field('used_memory_human', humanBytes(used));
   info.field('used_memory_rss', resident);
@@ -49,7 +52,7 @@ function writeMemory(server: Server, info: InfoWriter): void {
   info.field('allocator_resident', resident);
   info.field('total_system_memory', machine);
   info.field('total_system_memory_human', humanBytes(machine));
-  const scripts = server.scriptMemory();
+  const scripts = server.ports.scripting.memory();
   const machineBytes = scripts.scriptMachineBytes + scripts.functionMachineBytes;
   const scriptBytes = scripts.cachedScriptBytes + scripts.functionBytes;
   info.field('used_memory_lua', scripts.scriptMachineBytes);
@@ -81,7 +84,7 @@ function writeMemory(server: Server, info: InfoWriter): void {
   info.field('mem_total_replication_buffers', backlogBytes + beyondBacklogBytes);
   info.field('mem_clients_slaves', beyondBacklogBytes);
   info.field('mem_clients_normal', clients.totals.read().outputBytes);
-  info.field('mem_cluster_links', server.clusterUsage().memoryBytes);
+  info.field('mem_cluster_links', server.ports.cluster?.busBytes() ?? 0);
   info.field('mem_aof_buffer', server.persistenceStatus.aofBufferedBytes);
   // The process does not use jemalloc, so its statistics are missing.
   info.field('mem_allocator', 'libc');

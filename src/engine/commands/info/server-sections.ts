@@ -76,7 +76,7 @@ export function clientsSection(server: Server): InfoSection {
         'connected_clients',
         server.clients.count - internalTraffic.count(() => true) - totals.replicas,
       );
-      info.field('cluster_connections', server.clusterUsage().connections);
+      info.field('cluster_connections', server.ports.cluster?.busConnections() ?? 0);
       info.field('maxclients', server.config.values.maxclients);
       info.field('client_recent_max_input_buffer', totals.maxInputBytes);
       info.field('client_recent_max_output_buffer', totals.maxOutputBytes);

@@ -116,8 +116,8 @@ export class AofAppender implements PropagationSink {
     this.journal = new Journal(server, directory, (isDurable) => this.afterJournalSync(isDurable));
     this.written = server.aofPosition;
     this.durable = server.aofPosition;
-    this.writtenOffset = server.replicationOffset;
-    this.durableOffset = server.replicationOffset;
+    this.writtenOffset = server.propagation.streamOffset;
+    this.durableOffset = server.propagation.streamOffset;
     this.lastSyncMs = server.nowMs;
   }
 
@@ -151,7 +151,7 @@ export class AofAppender implements PropagationSink {
 
   /** The replication offset up to which everything is durable. */
   get syncedOffset(): number {
-    return this.isSynced && !this.isMarkRequested ? this.server.replicationOffset : this.durableOffset;
+    return this.isSynced && !this.isMarkRequested ? this.server.propagation.streamOffset : this.durableOffset;
   }
 
   /** The replication offset up to which the operating system has everything. */
@@ -328,7 +328,7 @@ export class AofAppender implements PropagationSink {
     }
     file.sizeBytes += buffer.length;
     this.written += buffer.length;
-    this.writtenOffset = server.replicationOffset;
+    this.writtenOffset = server.propagation.streamOffset;
     this.writtenMark = buffer.lastMark;
     buffer.clear();
     this.backlog?.onWritten();
@@ -348,7 +348,7 @@ export class AofAppender implements PropagationSink {
     if (!this.journal.append(file.sequence, file.sizeBytes, written, buffer)) return;
     this.syncsRunning++;
     this.journaled = written + buffer.length;
-    this.journaledOffset = this.server.replicationOffset;
+    this.journaledOffset = this.server.propagation.streamOffset;
     this.journaledMark = buffer.lastMark;
   }
 

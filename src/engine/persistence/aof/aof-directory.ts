@@ -34,11 +34,14 @@ type Done = (error: Error | null) => void;
 /** Makes the next manifest from the current one. Null leaves it as it is. @throws the system's error */
 export type ManifestChange = (manifest: Manifest) => Manifest | null;
 
-export class AofDirectory {
-  /** Returns the replaced increments that replicas may still need. Replication sets this function. */
-  chooseKept: () => readonly AofFile[] = () => [];
+export interface AofDirectoryOwner {
+  /** The replaced increments that must stay. */
+  chooseKept(): readonly AofFile[];
   /** Called before a rewrite replaces files that this process has not loaded. */
-  beforeReplacingEarlier: () => void = () => undefined;
+  beforeReplacingEarlier(): void;
+}
+
+export class AofDirectory {
   /** Called as soon as a restart would load the base of a rewrite. @param isSavedSince a save has begun after that base's point in time */
   onNewBase: (isSavedSince: boolean) => void = () => undefined;
   readonly watermark: WatermarkFile;
@@ -61,6 +64,7 @@ export class AofDirectory {
     readonly temporaries: TemporaryFiles,
     private readonly locks: FileLocks,
     readonly rescuedFiles: RescuedFiles,
+    private readonly owner: AofDirectoryOwner,
   ) {
     this.watermark = new WatermarkFile(disk, () => this.manifestPath);
     this.failedSyncs = new FailedFsyncs(disk, () => this.manifestPath);
@@ -135,7 +139,7 @@ export class AofDirectory {
    */
   loadEarlier(): void {
     if (!this.mayReplaceFiles) {
-      this.beforeReplacingEarlier();
+      this.owner.beforeReplacingEarlier();
       this.mayReplaceFiles = true;
       this.isLoaded = false;
     }
@@ -287,7 +291,7 @@ export class AofDirectory {
    * the next rewrite or start tries again.
    */
   deleteHistory(done: () => void): void {
-    const kept = this.chooseKept();
+    const kept = this.owner.chooseKept();
     const history = this.current.history.filter((file) => !kept.includes(file));
     if (history.length === 0 || this.config.values['aof-disable-auto-gc']) return done();
     // The manifest that lists these files as history may not be durable yet, if its last step has failed.

@@ -11,6 +11,7 @@ import { BeforeRepliesRank } from '../../server/pre-reply-hooks.js';
 import { GateRank, needsDisk, type Gate } from '../../server/dispatch/command-gates.js';
 import type { Server } from '../../server/server.js';
 import type { ShutdownOptions } from '../../server/shutdown.js';
+import type { PersistencePorts } from '../ports.js';
 import type { Loading } from '../loading.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { Snapshots } from '../snapshots.js';
@@ -19,7 +20,6 @@ import type { RescuedFiles } from '../rescued-files/rescued-files.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 import { UnloadedFileGuard } from '../unloaded-file-guard.js';
 import { AofAppender, type OpenIncrement } from './aof-appender.js';
-import type { AofBacklog } from './aof-backlog.js';
 import { AofDirectory } from './aof-directory.js';
 import { AofLoad, type AofEnding, type AofLoadResult } from './aof-load.js';
 import { openAofAtStart, readAofAtStart } from './aof-startup.js';
@@ -51,8 +51,6 @@ export class Aof implements RewrittenAof {
   readonly directory: AofDirectory;
   readonly unloaded: UnloadedFileGuard;
   readonly watermark: FsyncWatermarkRecorder;
-  /** Set by replication. */
-  backlog: AofBacklog | null = null;
   baseBytes = 0;
   /** Whether the server has started without an AOF on its disk. */
   isNew = false;
@@ -94,6 +92,7 @@ export class Aof implements RewrittenAof {
 
   constructor(
     private readonly server: Server,
+    private readonly ports: Readonly<PersistencePorts>,
     private readonly snapshots: Snapshots,
     private readonly loading: Loading,
     temporaries: TemporaryFiles,
@@ -101,12 +100,19 @@ export class Aof implements RewrittenAof {
     rescuedFiles: RescuedFiles,
   ) {
     const { config, platform } = server;
-    this.directory = new AofDirectory(config, platform.disk, temporaries, locks, rescuedFiles);
+    this.directory = new AofDirectory(config, platform.disk, temporaries, locks, rescuedFiles, {
+      chooseKept: () => ports.replication.keptIncrements(),
+      beforeReplacingEarlier: () => this.unloaded.setAsideAof(),
+    });
     this.directory.mayReplaceFiles = config.values.appendonly;
     this.unloaded = new UnloadedFileGuard(server, this.directory);
-    this.directory.beforeReplacingEarlier = () => this.unloaded.setAsideAof();
     this.rewrites = new RewriteScheduler(server, snapshots, this.directory, this);
-    this.watermark = new FsyncWatermarkRecorder(server, this.directory, () => this.rewrites.schedule());
+    this.watermark = new FsyncWatermarkRecorder(
+      server,
+      this.directory,
+      () => ports.replication.lastAcknowledgedWrite(),
+      () => this.rewrites.schedule(),
+    );
     this.durableListeners.push(() => this.updateWatermark());
     if (config.values.appendonly) server.persistenceStatus.aofEnabled = true;
     server.beforeReplies.add(BeforeRepliesRank.AppendOnlyLog, () => this.log?.beforeReplies());
@@ -259,7 +265,7 @@ export class Aof implements RewrittenAof {
     try {
       readAofAtStart(this.server, this.directory);
       this.isNew = isEmptyManifest(this.directory.manifest);
-      if (!this.unloaded.hasAof && this.server.administration === null) this.unloaded.setAsideAof();
+      if (!this.unloaded.hasAof && this.server.ports.administration === null) this.unloaded.setAsideAof();
     } catch (error) {
       return done(error instanceof ManifestError ? error.report.join('\n') : systemErrorText(error), null);
     }
@@ -509,7 +515,7 @@ export class Aof implements RewrittenAof {
       {
         // A suspended command counts as executed in the stream, but it is not in the AOF yet.
         position: () => (server.suspension.isActive ? null : this.snapshots.streamPosition()),
-        backlog: this.backlog,
+        backlog: this.ports.replication.backlog,
         maySkipSync: () => this.maySkipSync,
         mayUseJournal: () => this.state === 'on' && this.closingLogs === 0 && !server.shutdown.isInProgress,
         onProblem: (problem) => {
@@ -591,7 +597,7 @@ export class Aof implements RewrittenAof {
   }
 
   private recordIncrement(sequence: number): void {
-    this.backlog?.onIncrement(sequence);
+    this.ports.replication.backlog?.onIncrement(sequence);
     this.watermark.onIncrement(sequence);
   }
 

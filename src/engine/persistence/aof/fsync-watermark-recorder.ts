@@ -19,8 +19,6 @@ export function usesWatermark({ config: { values } }: Server): boolean {
 }
 
 export class FsyncWatermarkRecorder {
-  /** Set by replication. Returns null unless this server leads a durable group. */
-  readAcknowledged: () => AcknowledgedWrite | null = () => null;
   acknowledged: AcknowledgedWrite | null = null;
   private base: Pick<Watermark, 'baseSequence' | 'baseBytes' | 'baseTimes'> = { baseSequence: 0 };
   private increments: Watermark['increments'] = [];
@@ -34,6 +32,7 @@ export class FsyncWatermarkRecorder {
   constructor(
     private readonly server: Server,
     private readonly directory: AofDirectory,
+    private readonly readAcknowledged: () => AcknowledgedWrite | null,
     private readonly onTruncated: () => void,
   ) {}
 

@@ -132,7 +132,7 @@ export class RewriteScheduler {
     const slowMs = this.server.dispatcher.timing.slowWriteMs - this.slowMsInBase;
     if (sizeBytes + slowMs * BYTES_PER_SLOW_WRITE_MS < dueAtBytes || this.limit.holds(failures, nowMs))
       return;
-    if (this.server.administration?.defersRewrite?.() === true) return;
+    if (this.server.ports.administration?.defersRewrite?.() === true) return;
     const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;
     const slow = sizeBytes < dueAtBytes ? ` and ${Math.ceil(slowMs)} ms of slow writes` : '';
     log.notice(`Starting automatic rewriting of AOF on ${growth}% growth${slow}`);

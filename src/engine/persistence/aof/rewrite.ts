@@ -197,7 +197,7 @@ export class Rewrite {
           snapshots.functions,
           timestamp,
           position,
-          snapshots.baseCommands(),
+          snapshots.baseCommands.flatMap((commands) => commands()),
           values['aof-checksum'],
         );
     const file = new SnapshotFile(

@@ -30,7 +30,11 @@ export class SnapshotCheck implements RdbSink {
 
   /** Called after the last bytes. Returns the reason why the snapshot cannot be loaded, or null. */
   end(): string | null {
-    return refusalOf(() => this.reader.end()) ?? this.server.functions?.check(this.functions) ?? null;
+    return (
+      refusalOf(() => this.reader.end()) ??
+      this.server.ports.scripting.functions?.check(this.functions) ??
+      null
+    );
   }
 
   onFunction(source: string): void {

@@ -231,7 +231,7 @@ function writeLibrary(reply: ReplySink, library: Library, withCode: boolean): vo
 }
 
 function dump({ functions }: Scripting, { reply, server }: Client): void {
-  const payload = server.functionPayloads?.encode(functions.sources());
+  const payload = server.ports.persistence?.functionPayloads.encode(functions.sources());
   if (payload === undefined) reply.error('ERR This server has no persistence');
   else reply.bulkBuffer(payload);
 }
@@ -253,7 +253,7 @@ function restore({ functions }: Scripting, client: Client, request: Request): vo
     process.tryAllocate(
       Math.min(COMPILED_BYTES * length, process.scriptLimitBytes) + (SOURCE_COPIES - 2) * sourceBytes,
     );
-  const sources = server.functionPayloads?.decode(request.text(2), mayExpand) ?? null;
+  const sources = server.ports.persistence?.functionPayloads.decode(request.text(2), mayExpand) ?? null;
   if (sources === null) reply.error('ERR DUMP payload version or checksum are wrong');
   else if (sources === 'broken') reply.error('ERR failed loading functions from the payload');
   else if (sources === 'too-large') reply.error(DOES_NOT_FIT);
@@ -262,7 +262,7 @@ function restore({ functions }: Scripting, client: Client, request: Request): vo
     if (problem !== null) return reply.error(problem);
     server.keyspace.dirty++;
     // The payload may be in a dialect that some replicas do not read.
-    const payload = server.functionPayloads?.encode(sources).latin1Slice() ?? '';
+    const payload = server.ports.persistence?.functionPayloads.encode(sources).latin1Slice() ?? '';
     server.dispatcher.propagateTexts(client, request.texts().with(2, payload));
     reply.ok();
   }

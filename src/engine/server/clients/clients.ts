@@ -46,8 +46,6 @@ export class Clients {
   measuresMemory = false;
   /** Names the clients that CLIENT KILL TYPE leaves connected. */
   isSpared: ((sender: Client, target: Client) => boolean) | null = null;
-  /** The part of a replica's output that does not count towards its limit. Replication sets it. */
-  exemptOutputBytes: (replica: Client) => number = () => 0;
   readonly admission: ConnectionAdmission;
   readonly applications: ApplicationTraffic;
   readonly sources: ClientSourceStatistics;
@@ -394,7 +392,7 @@ export class Clients {
   private isProtected(connection: Connection): boolean {
     const { values } = this.server.config;
     if (!values['protected-mode'] || !this.server.acl.defaultUser.isOpen) return false;
-    return !isLocal(connection) && this.server.administration?.isOpenToClients !== true;
+    return !isLocal(connection) && this.server.ports.administration?.isOpenToClients !== true;
   }
 
   private outputLimitOf({ kind }: Client): OutputBufferLimit {
@@ -404,7 +402,9 @@ export class Clients {
 
   private exceedsLimit(client: Client, pendingBytes: number): boolean {
     if (client.kind === 'master' || client.isTrusted) return false;
-    const bytes = pendingBytes - (client.kind === 'replica' ? this.exemptOutputBytes(client) : 0);
+    const bytes =
+      pendingBytes -
+      (client.kind === 'replica' ? this.server.ports.replication.exemptOutputBytes(client) : 0);
     if (bytes > MAX_UNAUTHENTICATED_OUTPUT_BYTES && client.needsAuthentication) return true;
     const { values } = this.server.config;
     const limits = values['client-output-buffer-limit'];

@@ -35,15 +35,16 @@ export class ConnectionAdmission implements Gate {
   constructor(private readonly server: Server) {}
 
   get refusalText(): string {
-    return `ERR max number of ${this.server.cluster === null ? 'clients' : 'clients + cluster connections'} reached`;
+    return `ERR max number of ${this.server.ports.cluster === null ? 'clients' : 'clients + cluster connections'} reached`;
   }
 
   /** @param descriptor the file descriptor of the new connection */
   judge(descriptor: number): 'admit' | 'probation' | 'refuse' {
-    const { clients, clusterUsage, config } = this.server;
+    const { clients, ports, config } = this.server;
     if (descriptor >= this.firstSpareDescriptor) return 'refuse';
     const isFull =
-      clients.shownCount - this.onProbation.size + clusterUsage().connections >= config.values.maxclients;
+      clients.shownCount - this.onProbation.size + (ports.cluster?.busConnections() ?? 0) >=
+      config.values.maxclients;
     if (isFull) this.server.sharedLinks.probe();
     if (config.values['maxclients-exempt-users'] === '') return isFull ? 'refuse' : 'admit';
     return isFull || descriptor >= this.firstSpareDescriptor - this.reservedDescriptors

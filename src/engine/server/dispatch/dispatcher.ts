@@ -167,8 +167,8 @@ export class Dispatcher {
       server.pause.postpone(client, request);
       return;
     }
-    if (server.administration !== null) {
-      const verdict = server.administration.intercept(client, command, request);
+    if (server.ports.administration !== null) {
+      const verdict = server.ports.administration.intercept(client, command, request);
       if (typeof verdict === 'string') this.reject(client, command, verdict);
       if (verdict !== false) return;
     }
@@ -442,7 +442,7 @@ export class Dispatcher {
     if (client.replay !== null && client.replay.failure !== null) server.propagation.discardUnit();
     server.stalls.recordBulkBytes(server.propagation.sizeBytes);
     server.propagation.endUnit(separate);
-    client.lastWriteOffset = server.replicationOffset;
+    client.lastWriteOffset = server.propagation.streamOffset;
     client.lastAofPosition = server.aofPosition;
   }
 

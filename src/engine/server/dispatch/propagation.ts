@@ -45,6 +45,8 @@ const MAX_KEPT_COMMANDS = 4096;
 const MAX_KEPT_BYTES = 4 * 1024 * 1024;
 
 export class Propagation {
+  /** The offset of the stream after the last unit. The sink for replicas updates it. */
+  streamOffset = 0;
   /** The audience of the commands that are added now. */
   audience: Audience = 'all';
   owner: UnitOwner | null = null;

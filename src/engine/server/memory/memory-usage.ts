@@ -41,8 +41,6 @@ export class MemoryUsage implements Gate {
   peakBytes = STARTUP_BYTES;
   readonly process: ProcessMemory;
   readonly pressure: MemoryPressure;
-  /** Called before an eviction. Returns true if a slot move holds the missing memory, and is about to free it. */
-  reclaimFromMoves: (() => boolean) | null = null;
   private readonly eviction: Eviction;
   private isEvictionScheduled = false;
   /** The value of `allocatedBytes` below which `maxmemory` cannot have been reached, so commands need not add up the count. */
@@ -67,12 +65,12 @@ export class MemoryUsage implements Gate {
 
   read(): number {
     const { keyspace, clients, persistenceStatus } = this.server;
-    const replication = this.server.replicationMemory();
+    const replication = this.server.ports.replication.memory();
     const used =
       STARTUP_BYTES +
       keyspace.memoryBytes +
       clients.memoryBytes +
-      this.server.scriptBytes() +
+      this.server.ports.scripting.bytes() +
       replication.backlogBytes +
       replication.beyondBacklogBytes +
       persistenceStatus.aofBufferedBytes;
@@ -83,7 +81,8 @@ export class MemoryUsage implements Gate {
   /** Memory that eviction cannot reduce. Each eviction adds to it, because replicas and the AOF get the deletions. */
   get notCountedBytes(): number {
     return (
-      this.server.replicationMemory().beyondBacklogBytes + this.server.persistenceStatus.aofBufferedBytes
+      this.server.ports.replication.memory().beyondBacklogBytes +
+      this.server.persistenceStatus.aofBufferedBytes
     );
   }
 
@@ -144,8 +143,8 @@ export class MemoryUsage implements Gate {
   /** Refuses a large write whose copies would end this process, or that of a replica with as much memory. */
   private refusalOfLarge(command: Command, request: Request): string | null {
     if (!command.deniedWhenOutOfMemory) return null;
-    const { propagation, replicationMemory } = this.server;
-    const hasReplicas = replicationMemory().backlogBytes > 0;
+    const { propagation, ports } = this.server;
+    const hasReplicas = ports.replication.memory().backlogBytes > 0;
     // Copies: the value, the unit, and one for each sink. A replica also keeps the unapplied bytes and their transaction's queue.
     const copies = 1 + (propagation.isActive ? 1 + propagation.sinkCount : 0) + (hasReplicas ? 2 : 0);
     return this.process.hasRoom(copies * (request.end - request.start)) ? null : DOES_NOT_FIT;
@@ -184,7 +183,7 @@ export class MemoryUsage implements Gate {
     const { server } = this;
     if (this.isWithinLimit() || !this.mayEvict()) return true;
     // Keys of slots that this node does not own go first, so that a slot move neither evicts keys nor refuses writes.
-    if (this.reclaimFromMoves?.() === true || server.slotDeletion.isActive) {
+    if (server.ports.cluster?.reclaimMemory() === true || server.slotDeletion.isActive) {
       this.scheduleEviction();
       return true;
     }

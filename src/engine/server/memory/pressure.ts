@@ -52,7 +52,8 @@ export class MemoryPressure {
   check(): void {
     const { process, server } = this;
     if (this.evictsClients) this.readers.observe();
-    const sharedBytes = process.limitBytes - (server.administration === null ? 0 : MEMBER_PROCESS_BYTES);
+    const sharedBytes =
+      process.limitBytes - (server.ports.administration === null ? 0 : MEMBER_PROCESS_BYTES);
     const pressureBytes = (sharedBytes * PRESSURE_SHARE) / server.config.values['memory-limit-divisor'];
     if (process.isFull || process.residentBytes > pressureBytes) this.relieveProcess();
     this.fullSinceMs = process.isFull ? Math.min(this.fullSinceMs, server.steadyNowMs) : Infinity;
@@ -99,7 +100,8 @@ export class MemoryPressure {
 
   /** Only a member evicts clients by default. Any other server does so only at `maxmemory-clients`, like Redis. */
   private get evictsClients(): boolean {
-    const { administration, config } = this.server;
+    const { config } = this.server;
+    const { administration } = this.server.ports;
     return administration !== null && config.values['maxmemory-clients'].amount !== 0;
   }
 

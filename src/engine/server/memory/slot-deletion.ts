@@ -64,7 +64,7 @@ export class SlotDeletion {
     if (this.server.role !== 'master') this.pending.clear();
     const isPaused = this.server.pause.pausesWrites;
     if (!isPaused) this.deleteSlice();
-    this.server.slotRules?.onKeysMoved();
+    this.server.ports.cluster?.slotRules.onKeysMoved();
     this.server.dispatcher.endUnit(true);
     this.server.scheduleTurnEnd();
     if (this.pending.size === 0) return;

@@ -58,7 +58,6 @@ export class MessageBacklogController implements RetainedMessages {
     server.cronTasks.push(() => this.tick());
     server.beforeReplies.add(BeforeRepliesRank.KeptMessages, () => this.endTurn());
     server.config.follow(['message-backlog-size'], () => this.current?.resize(this.sizeBytes));
-    replication.onMessageRecord = (request) => this.apply(request);
     replication.datasetListeners.push(() => {
       if (replication.history.stream.backlog !== this.stream) this.replace(null);
     });
@@ -69,7 +68,8 @@ export class MessageBacklogController implements RetainedMessages {
   }
 
   retainPublished(client: Client, request: Request, isSharded: boolean): boolean {
-    const { cluster, propagation, role, buffers } = this.server;
+    const { propagation, role, buffers } = this.server;
+    const cluster = this.server.ports.cluster?.messaging ?? null;
     // Sentinels' hello messages are not stored, because sentinels also publish during a switchover, when the replication stream must not
     // grow.
     if (request.is(1, HELLO_CHANNEL) || (role === 'replica' && client.kind !== 'master')) return false;
@@ -88,7 +88,7 @@ export class MessageBacklogController implements RetainedMessages {
 
   beforeChange(client: Client): void {
     if (this.mayKeep && this.current === null) this.begin(null);
-    const { cluster } = this.server;
+    const cluster = this.server.ports.cluster?.messaging ?? null;
     const isNew = !this.listeners.has(client);
     this.listeners.add(client, this.backlogAsMaster());
     if (cluster !== null && isNew) notifyRank(client, cluster.rankOf(null));
@@ -156,7 +156,7 @@ export class MessageBacklogController implements RetainedMessages {
   }
 
   private rankOf(isSharded: boolean, channel: string, payload: Payload): string {
-    const { cluster } = this.server;
+    const cluster = this.server.ports.cluster?.messaging ?? null;
     if (cluster === null) return '';
     if (!isSharded && !isEventChannel(channel)) return '';
     const key = isSharded ? channel : keyOfEvent(channel, payloadText(payload));
@@ -183,7 +183,7 @@ export class MessageBacklogController implements RetainedMessages {
     this.server.scheduleTurnEnd();
   }
 
-  private apply(request: Request): void {
+  apply(request: Request): void {
     const { current } = this;
     if (!request.startsWith(2, MESSAGE_BACKLOG_RECORD))
       return current?.append(request.buffer, request.start, request.end);

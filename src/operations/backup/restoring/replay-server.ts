@@ -128,7 +128,8 @@ export class ReplayServer {
   }
 
   private *nativeSnapshot(): Iterable<Buffer> {
-    const { keyspace, functions } = this.server;
+    const { keyspace } = this.server;
+    const { functions } = this.server.ports.scripting;
     const version = this.chooseVersion();
     const frame = new SnapshotFrame({
       version,

@@ -309,7 +309,7 @@ describe('a command inside a script', () => {
     const caller = client.client;
     const refusal = (words: readonly string[], script = { allowsCrossSlotKeys: true, slot: -1 }) => {
       const command = server.commands.find(words[0])!;
-      return server.slotRules!.scriptRefusal(caller, command, requestOf(words), script);
+      return server.ports.cluster!.slotRules.scriptRefusal(caller, command, requestOf(words), script);
     };
     return { node, other, client, refusal };
   }

@@ -22,7 +22,7 @@ function filled(policy: string, room: number, isServed = true): ClusterWorld {
     'maxmemory',
     cluster.service('m2').server.memory.read() + room * KEYS * VALUE_BYTES,
   );
-  if (isServed) cluster.service('m2').server.administration = PASSIVE_MEMBER;
+  if (isServed) cluster.service('m2').server.portTable.install('administration', PASSIVE_MEMBER);
   return cluster;
 }
 

@@ -94,7 +94,7 @@ describe('the cache of scripts', () => {
       if (i % 100 === 0) expect(client.call('EVALSHA', used!, 0)).toBe(2);
     }
     expect(client.call('SCRIPT', 'EXISTS', loaded!, used!, unused!)).toEqual([1, 1, 0]);
-    const { cachedScripts, cachedScriptBytes } = server.server.scriptMemory();
+    const { cachedScripts, cachedScriptBytes } = server.server.ports.scripting.memory();
     expect(cachedScripts).toBeGreaterThan(500);
     expect(cachedScriptBytes).toBeLessThan(9 * 1024 * 1024);
     expect(run(client, 'INFO stats')).toContain(`evicted_scripts:${2504 - cachedScripts}\r\n`);
@@ -106,7 +106,7 @@ describe('the cache of scripts', () => {
     const client = server.connect();
     for (let i = 0; i < 100; i++)
       client.call('SCRIPT', LOAD_EVICTABLE, `return ${i} --${'x'.repeat(200_000)}`);
-    expect(server.server.scriptMemory().cachedScriptBytes).toBeLessThan(9 * 1024 * 1024);
+    expect(server.server.ports.scripting.memory().cachedScriptBytes).toBeLessThan(9 * 1024 * 1024);
   });
 });
 

@@ -74,7 +74,7 @@ function run(
   const request = encodeRequest(wordsOf(command, form, size, known)).latin1Slice();
   stage.settle();
   client.takeBytes();
-  const before = [master.server.keyspace.dirty, master.server.replicationOffset];
+  const before = [master.server.keyspace.dirty, master.server.propagation.streamOffset];
 
   build.work.units = 0;
   client.sendBytes(request);
@@ -86,7 +86,7 @@ function run(
   expect(reply, 'the reply').not.toBe('');
   expect(master.logLines.splice(0).join('\n')).not.toMatch(/BUG REPORT|has failed/);
   const hasWritten =
-    String(before) !== String([master.server.keyspace.dirty, master.server.replicationOffset]);
+    String(before) !== String([master.server.keyspace.dirty, master.server.propagation.streamOffset]);
   if (replica !== null && hasWritten) expect(replica.digest(), "the replica's data").toEqual(master.digest());
   for (const each of [client, other]) each.close();
   return { units, isError: reply.startsWith('-') };

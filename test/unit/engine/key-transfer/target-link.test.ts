@@ -35,16 +35,16 @@ describe('MIGRATE', () => {
     pair.begin(['a']);
     pair.outcome();
     const { server } = source;
-    expect(server.cachedMigrationLinks()).toBe(1);
+    expect(server.ports.keyTransfer.cachedLinks()).toBe(1);
     pair.begin(['b']);
     // A new connection would take a further round trip.
     world.advance(ROUND_TRIP_MS + 1);
     expect(mover.replies()).toEqual(['OK']);
-    expect(server.cachedMigrationLinks()).toBe(1);
+    expect(server.ports.keyTransfer.cachedLinks()).toBe(1);
     world.advance(9000);
-    expect(server.cachedMigrationLinks()).toBe(1);
+    expect(server.ports.keyTransfer.cachedLinks()).toBe(1);
     world.advance(1500);
-    expect(server.cachedMigrationLinks()).toBe(0);
+    expect(server.ports.keyTransfer.cachedLinks()).toBe(0);
   });
 
   test('opens a new connection when the target has closed the cached one', () => {
@@ -127,7 +127,7 @@ describe('MIGRATE over a network that fails', () => {
     source.send(other, 'MIGRATE', target.host, PORT, 'b', 0, 1000);
     pair.begin(['c']);
     pair.outcome();
-    world.until(() => source.server.cachedMigrationLinks() === 2);
+    world.until(() => source.server.ports.keyTransfer.cachedLinks() === 2);
     world.world.network.setLatency('source', 'target', 500);
     pair.beginWith(100, ['a'], 'REPLACE');
     expect(errorText(pair.outcome())).toBe('IOERR error or timeout reading to target instance');

@@ -64,7 +64,7 @@ test('under pressure a hung replica is dropped instead of writes, and catches up
   expect([replication.replicas.count, replication.history.stream.backlog!.overflowBytes]).toEqual([1, 0]);
   resume();
   world.until(
-    () => world.serverOf('c')!.server.replicationOffset >= replication.history.stream.lastWriteOffset,
+    () => world.serverOf('c')!.server.propagation.streamOffset >= replication.history.stream.lastWriteOffset,
     LIMIT_MS,
   );
   expect([server.statistics.syncFull, replication.diskBacklog.resumeCount]).toEqual([fullSyncs, 1]);
@@ -82,7 +82,7 @@ test('under pressure the replica that writes wait for stays connected', () => {
   });
   for (let count = 0; count < 56; count++) writer.ask(['SET', 'page', PAGE], () => undefined);
   world.advance(500);
-  expect(server.replicationMemory().beyondBacklogBytes).toBeGreaterThan(8 * MB);
+  expect(server.ports.replication.memory().beyondBacklogBytes).toBeGreaterThan(8 * MB);
   resume();
   world.advance(1000);
   expect(server.statistics.outputLimitDisconnections).toBe(0);

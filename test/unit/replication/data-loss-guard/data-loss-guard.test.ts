@@ -13,7 +13,7 @@ function withReplicatedKey(): ClusterWorld {
   const cluster = ClusterWorld.of(2, 1, DIRECTIVES);
   cluster.call('m1', 'SET', '{b}', 'only here');
   cluster.advance(100);
-  cluster.service('r1-1').server.administration = PASSIVE_MEMBER;
+  cluster.service('r1-1').server.portTable.install('administration', PASSIVE_MEMBER);
   return cluster;
 }
 

@@ -57,7 +57,7 @@ test('the master keeps no more than its window for replicas that do not read', (
   group.each('bc', 'freeze');
   writer.send(...times(24, ['SET', 'key', 'x'.repeat(MIB)]));
   group.advance(1000);
-  expect(Math.round((server.replicationOffset - server.knobs.streamWindowBytes) / MIB)).toBe(0);
+  expect(Math.round((server.propagation.streamOffset - server.knobs.streamWindowBytes) / MIB)).toBe(0);
   expect(group.call('a', 'PING')).toBe('PONG');
   group.resume('b');
   expect(writer.take(24)).toEqual(times(24, 'OK'));

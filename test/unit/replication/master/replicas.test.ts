@@ -101,9 +101,9 @@ describe('the memory of the backlog', () => {
     const { world, master, replica } = startPair({ 'repl-backlog-size': '16kb' });
     for (let i = 0; i < 50; i++) master.call('SET', 'key', 'x'.repeat(1000));
     world.settle(master, replica);
-    expect(master.server.replicationMemory().backlogBytes).toBe(16 * 1024);
+    expect(master.server.ports.replication.memory().backlogBytes).toBe(16 * 1024);
     expect(master.call('CLIENT', 'KILL', 'TYPE', 'replica')).toBe(1);
-    expect(master.server.replicationMemory().beyondBacklogBytes).toBe(0);
-    expect(master.server.replicationMemory().backlogBytes).toBeGreaterThan(16 * 1024);
+    expect(master.server.ports.replication.memory().beyondBacklogBytes).toBe(0);
+    expect(master.server.ports.replication.memory().backlogBytes).toBeGreaterThan(16 * 1024);
   });
 });

@@ -67,7 +67,10 @@ class Member implements ServerUnderTest {
   }
 
   digest(): unknown {
-    return [this.operator.call('DEBUG', 'DIGEST'), [...(this.server.functions?.sources() ?? [])].sort()];
+    return [
+      this.operator.call('DEBUG', 'DIGEST'),
+      [...(this.server.ports.scripting.functions?.sources() ?? [])].sort(),
+    ];
   }
 
   endTurn(): void {
@@ -100,6 +103,6 @@ export class Stage {
   settle(): void {
     const { master, replica } = this;
     if (replica !== null)
-      this.until(() => replica.server.replicationOffset === master.server.replicationOffset);
+      this.until(() => replica.server.propagation.streamOffset === master.server.propagation.streamOffset);
   }
 }

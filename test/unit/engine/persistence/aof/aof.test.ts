@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { VirtualWorld } from '../../../../../src/base/platform/virtual/index.js';
 import { Scripting } from '../../../../../src/engine/scripting/scripting.js';
 import type { FunctionLibraries } from '../../../../../src/engine/server/function-libraries.js';
+import { ABSENT_PORTS } from '../../../../../src/engine/server/ports.js';
 import { LOG_DIRECTORY, LoggedServer } from '../../../../support/logged-server.js';
 import { encodeRequest, ErrorReply } from '../../../../support/resp.js';
 
@@ -523,7 +524,8 @@ describe('loading', () => {
     server.rewrite();
     server.process.kill();
     const next = new LoggedServer(world);
-    next.test.server.functions = { ...NO_FUNCTIONS, restore: () => 'ERR no such engine' };
+    const functions = { ...NO_FUNCTIONS, restore: () => 'ERR no such engine' };
+    next.test.server.portTable.install('scripting', { ...ABSENT_PORTS.scripting, functions });
     expect(next.load()).toBe(
       'ERR no such engine\nError reading the RDB base file appendonly.aof.2.base.rdb, AOF loading aborted',
     );

@@ -239,7 +239,7 @@ describe('propagation by a server', () => {
     });
     server.server.propagation.addSink({
       destination: 'replicas',
-      append: () => (server.server.replicationOffset = offset),
+      append: () => (server.server.propagation.streamOffset = offset),
     });
     client.call('set', 'a', '1');
     expect(client.client.lastWriteOffset).toBe(offset);

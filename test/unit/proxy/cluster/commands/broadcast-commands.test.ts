@@ -202,7 +202,7 @@ describe('a script', () => {
         world.call(name, 'DEBUG', 'DIGEST'),
         world.service(name).server.keyspace.databases[0].get('{b}z')?.expiresAtMs,
       ];
-      const offsetOf = (name: string): number => world.service(name).server.replicationOffset;
+      const offsetOf = (name: string): number => world.service(name).server.propagation.streamOffset;
       const before = stateOf('m1');
       const mixed = COPIED.map((words) => [...REVERSED, words, ...REVERSED]);
       for (const source of [CALLS, `redis.set_repl(redis.REPL_NONE) ${CALLS}`]) {
