@@ -85,8 +85,7 @@ export class EventLoopStallGuard {
   private get isExcused(): boolean {
     const { stalls, standstillAtMs, platform } = this.server;
     const { durationMs, endMs } = stalls.lastSlow;
-    if (!stalls.toleratesSlowCommands || this.context.values['min-replicas-to-acknowledge'] === 0)
-      return false;
+    if (!stalls.toleratesSlowCommands || !this.context.isDurable) return false;
     const isRecent = endMs > standstillAtMs - this.context.nodeTimeoutMs;
     return isRecent && platform.clock.monotonicMs() - durationMs <= standstillAtMs;
   }

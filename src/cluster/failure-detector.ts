@@ -157,8 +157,7 @@ export class FailureDetector {
     // Do not postpone the already rare PINGs, because they also refresh this node's view of the other's role and slots.
     if (view.usesShardElections) return;
     // Other nodes may still reach a master that is cut off from its replicas and so cannot acknowledge writes.
-    const mustNoticeCut =
-      values['min-replicas-to-acknowledge'] > 0 && values['cluster-election-delay'] === 'fast';
+    const mustNoticeCut = this.dependencies.context.isDurable && values['cluster-election-delay'] === 'fast';
     if (mustNoticeCut && node === view.myself.master) return;
     const isHealthy = node.health === 'alive' && node.pingSentMs === 0;
     if (!isHealthy || this.recordOf(node).reports.count(nowMs) > 0) return;
@@ -185,8 +184,8 @@ export class FailureDetector {
    * keep the FAIL mark of a master that has returned.
    */
   private adoptMajorityReports(reporter: KnownNode, node: KnownNode): void {
-    const { nowMs, view, values, log } = this.dependencies.context;
-    if (node !== view.myself.master || node.health !== 'alive' || values['min-replicas-to-acknowledge'] === 0)
+    const { nowMs, view, log } = this.dependencies.context;
+    if (node !== view.myself.master || node.health !== 'alive' || !this.dependencies.context.isDurable)
       return;
     if (!this.isReportedByVoters(node)) return;
     const record = this.recordOf(node);

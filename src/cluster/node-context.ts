@@ -19,6 +19,10 @@ export class NodeContext {
     return this.config.values;
   }
 
+  get isDurable(): boolean {
+    return this.config.isDurable;
+  }
+
   /** Unix time in milliseconds, from a clock that never jumps. */
   get nowMs(): number {
     return this.clock.nowMs();

@@ -161,7 +161,7 @@ export class CoordinatedFailover {
   }
 
   private get isDurable(): boolean {
-    return this.server.config.values['min-replicas-to-acknowledge'] > 0;
+    return this.server.config.isDurable;
   }
 
   /** Whether to send REPLCONF GETACK. Without it a non-durable replica acknowledges only once a second. */

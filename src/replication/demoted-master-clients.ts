@@ -54,7 +54,7 @@ export class DemotedMasterClients {
   }
 
   private get isDurable(): boolean {
-    return this.server.config.values['min-replicas-to-acknowledge'] > 0;
+    return this.server.config.isDurable;
   }
 
   private disconnectIfMisdirected(client: Client): void {

@@ -268,7 +268,7 @@ export class Replication {
     // Inside a transaction the dataset has writes that are not in the stream yet.
     const lastWrite = this.server.propagation.isEmpty ? this.guard.dataset.writesEnd : null;
     if (lastWrite === null) return null;
-    const isConfirmed = this.group.machine.leader?.isEstablished === true && acknowledged.reachedOffset > 0;
+    const isConfirmed = this.group.isEstablished && acknowledged.reachedOffset > 0;
     const end =
       1 + Math.min(lastWrite.end - 1, history.offset, isConfirmed ? acknowledged.reachedOffset : Infinity);
     const resumable = history.lineage.slice(0, Math.min(maxHistories, 1 + forksOf(history.identity).length));
@@ -338,7 +338,7 @@ export class Replication {
   private get lastAcknowledgedWrite(): AcknowledgedWrite | null {
     const { term, stream } = this.history;
     const offset = Math.min(this.acknowledged.reachedOffset, stream.lastWriteOffset);
-    return this.group.machine.leader === null || term === undefined || offset === 0 ? null : { term, offset };
+    return this.group.stateName !== 'leading' || term === undefined || offset === 0 ? null : { term, offset };
   }
 
   private createGroup({ aof }: Persistence): DurableGroup {

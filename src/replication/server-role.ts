@@ -375,7 +375,7 @@ export class ServerRole {
         rewind: this.rewind,
         guard: guard,
         masterTerm: () => {
-          const record = group().machine.follower.master?.record ?? null;
+          const record = group().masterRecord;
           return record === null ? undefined : storedTerm(record);
         },
         spoolDisk: {

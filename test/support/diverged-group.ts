@@ -54,7 +54,7 @@ export class DivergedGroup extends BareGroup {
   /** `a` starts as a replica with an unconfirmed write in its AOF base, after it has dropped out of sync. */
   startWithUselessLog(): void {
     const heal = this.divergeMaster(DEAD_WRITE, ['BGREWRITEAOF']);
-    this.untilHolds(() => this.stateOf(this.successor)?.committedRecord?.away.length === 1);
+    this.untilHolds(() => this.stateOf(this.successor)?.status().leadership?.committed?.away.length === 1);
     this.each('a', 'kill');
     heal();
     this.member('a').appendConfiguration([
@@ -73,7 +73,8 @@ export class DivergedGroup extends BareGroup {
   /** Waits until `a` is in sync again and has the master's offset. Returns how their states differ, or null. */
   awaitReturn(): string | null {
     const offsetOf = (name: string): number => this.service(name).replication.history.offset;
-    const isBack = (): boolean => this.stateOf('a')?.stateName === 'following' && this.stateOf('a')!.isInSync;
+    const isBack = (): boolean =>
+      this.stateOf('a')?.stateName === 'following' && this.stateOf('a')!.status().isInSync;
     this.untilHolds(
       () => isBack() && this.successor !== '' && offsetOf('a') === offsetOf(this.successor),
       60_000,

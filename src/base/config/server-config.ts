@@ -161,6 +161,11 @@ export class ServerConfig {
     this.settable[name] = value;
   }
 
+  /** Whether the server is in durable mode, in which a write needs the acknowledgements of replicas. */
+  get isDurable(): boolean {
+    return this.values['min-replicas-to-acknowledge'] > 0;
+  }
+
   /** Calls `subscriber` now, and once after each CONFIG SET that changes any of these directives. */
   follow<Name extends DirectiveName>(names: readonly Name[], subscriber: ConfigSubscriber<Name>): void {
     this.subscribers.push({ names: new Set<DirectiveName>(names), subscriber });

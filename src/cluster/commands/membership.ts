@@ -140,8 +140,7 @@ function failOver({ reply, server }: Client, args: readonly string[], { actions 
   const { myself } = actions.view;
   const acceptsLoss = args.length === 4 && kind !== 'coordinated' && isWord(args[3], 'accept-loss');
   // ACCEPT-LOSS is also allowed on a master: one whose group cannot confirm its leadership may still have the most data.
-  const confirmsMaster =
-    acceptsLoss && kind === 'takeover' && server.config.values['min-replicas-to-acknowledge'] > 0;
+  const confirmsMaster = acceptsLoss && kind === 'takeover' && server.config.isDurable;
   if (args.length > 3 && !acceptsLoss) {
     reply.error(subcommandError('cluster', args[1]));
   } else if (kind === null) {

@@ -100,8 +100,7 @@ export class CommittedSlots {
 
   setElectionMode(isWanted: boolean): void {
     const { view, store, log, values } = this.context;
-    const usesShardElections =
-      isWanted && values['cluster-shard-elections'] && values['min-replicas-to-acknowledge'] > 0;
+    const usesShardElections = isWanted && values['cluster-shard-elections'] && this.context.isDurable;
     if (view.usesShardElections === usesShardElections) return;
     view.usesShardElections = usesShardElections;
     store.saveBeforeSending();

@@ -128,7 +128,7 @@ export class ShardRole {
     const hasLeader = leads || (isLinked && !isMasterGone);
     const awaitsWinner =
       usesShardElections && !myself.isMaster && group.promisedOtherForMs < CANDIDATE_TIMEOUT_MS;
-    const isElecting = awaitsWinner || group.machine.isCampaigning || group.machine.isElected;
+    const isElecting = awaitsWinner || group.isCampaigning || group.isElected;
     if (sender === manualFailover.successor || !(hasLeader || isElecting)) this.follow(sender);
   }
 

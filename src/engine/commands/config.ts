@@ -71,7 +71,7 @@ function rewriteFile(client: Client, force: boolean): void {
   const { config, configWriter, blocking } = server;
   if (config.filePath === null) return reply.error('ERR The server is running without a config file');
   // Redis blocks during the rewrite. In a durable group that would delay the first acknowledgements after a failover.
-  const isDurable = config.values['min-replicas-to-acknowledge'] > 0;
+  const isDurable = config.isDurable;
   const mayWait = client.connection !== null && blocking.mayBlock(client);
   if (!configWriter.isWriting && !(isDurable && mayWait)) {
     const problem = configWriter.rewriteSync(force);

@@ -58,10 +58,11 @@ export function replyWithChecks(client: Client, rest: readonly string[], trials:
 }
 
 /** The files that a data server must save before it votes or changes its role. */
-export function stateFileTrials({ platform, config: { values } }: Server): DryRun[] {
+export function stateFileTrials({ platform, config }: Server): DryRun[] {
+  const { values } = config;
   const names = [
     ...(values['cluster-enabled'] ? [values['cluster-config-file']] : []),
-    ...(values['min-replicas-to-acknowledge'] > 0 ? [values['durable-group-file']] : []),
+    ...(config.isDurable ? [values['durable-group-file']] : []),
   ];
   return names.map((name) => fileTrial(platform, platform.disk.absolutePath(textFromBytes(name))));
 }

@@ -31,7 +31,7 @@ export class FileLocks {
     const { values } = this.server.config;
     const files: readonly (LockedFile | false)[] = [
       values.appendonly && 'appenddirname',
-      values['min-replicas-to-acknowledge'] > 0 && 'durable-group-file',
+      this.server.config.isDurable && 'durable-group-file',
     ];
     for (const file of files) {
       const problem = file === false ? null : this.tryAcquire(file);

@@ -71,7 +71,7 @@ export class FileOrder {
 
   #choose(): StartFile {
     const { server, aof } = this;
-    const { appendonly, save, 'min-replicas-to-acknowledge': acknowledgements } = server.config.values;
+    const { appendonly, save } = server.config.values;
     const configured: StartFile = { loads: appendonly ? 'aof' : 'snapshot' };
     if (this.locks.isHeldByOther('appenddirname')) return configured;
     this.#migrateMarker();
@@ -81,7 +81,7 @@ export class FileOrder {
     const snapshotId = record === null ? MISSING : this.#snapshotId();
     const newer = record === null ? 'unknown' : newerFile(record, snapshotId, this.#aofEnd());
     // What a durable server may claim depends on its AOF, and a member gets missing writes from its group.
-    const isInGroup = acknowledgements > 0 || server.ports.administration !== null;
+    const isInGroup = server.config.isDurable || server.ports.administration !== null;
     if (appendonly) {
       if (newer === 'aof' || newer === 'unknown') return configured;
       if (isInGroup) aof.unloaded.setAsideSnapshot();

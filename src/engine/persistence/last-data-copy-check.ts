@@ -2,5 +2,5 @@ import type { Server } from '../server/server.js';
 
 /** Whether no other server would give back the writes that this server's files have lost, because it is a master outside a durable group. */
 export function hasOnlyCopy({ config, role }: Server): boolean {
-  return role === 'master' && config.values['min-replicas-to-acknowledge'] === 0;
+  return role === 'master' && !config.isDurable;
 }

@@ -116,7 +116,7 @@ export class Persistence {
   /** A member of a durable group always needs its replication position, to show which acknowledged writes it has. */
   private get resumesFromLog(): boolean {
     const { values } = this.server.config;
-    return values['aof-resume-replication'] || values['min-replicas-to-acknowledge'] !== 0;
+    return values['aof-resume-replication'] || this.server.config.isDurable;
   }
 
   /**

@@ -75,7 +75,7 @@ function adviceForArguments(client: Client, { fullName }: Command, request: Requ
         ? null
         : 'The members choose their master. To change it, send FAILOVER. To copy another server, use vedette migrate.';
     case 'failover':
-      return config.values['min-replicas-to-acknowledge'] > 0
+      return config.isDurable
         ? null
         : 'No other member has a replica that is in sync. To add one, change --members.';
     case 'replconf':

@@ -50,7 +50,7 @@ function campaign(
   { term, isMasterAlive }: Takeover,
 ): void {
   const { group } = replication;
-  const isElecting = group.machine.isCampaigning || group.promisedOtherForMs < CANDIDATE_TIMEOUT_MS;
+  const isElecting = group.isCampaigning || group.promisedOtherForMs < CANDIDATE_TIMEOUT_MS;
   if (server.role === 'master' || group.record?.term.number !== term || isElecting) return;
   const pingSentMs = cluster?.view.myself.master?.pingSentMs || server.steadyNowMs;
   const silentMs =

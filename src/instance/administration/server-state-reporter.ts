@@ -140,7 +140,7 @@ export class ServerStateReporter {
       in_preferred_zone: zone !== '' && zone === values['availability-zone'],
       never_fails_over: this.cluster !== null && values['cluster-replica-no-failover'] === 'yes',
       is_outvoted: this.replication.consistency.isOutvoted,
-      leads_by_order: this.replication.group.wasPromotedOnRequest,
+      leads_by_order: this.replication.group.status().wasPromotedOnRequest,
       clock_correction_ms: this.server.datasetClock.correctionMs ?? '',
       aof_rewrite_waiting: this.isRewriteWaiting,
       full_sync_needed: this.replication.fullSync.isNeededByMember,

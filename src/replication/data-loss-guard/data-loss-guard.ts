@@ -36,7 +36,7 @@ export class DataLossGuard {
     const { server } = this.context;
     const { values } = server.config;
     const isGrowingMember = server.ports.administration !== null && values['durable-name'] !== '';
-    return hasAsyncGuards(server) || (isGrowingMember && values['min-replicas-to-acknowledge'] === 0);
+    return hasAsyncGuards(server) || (isGrowingMember && !server.config.isDurable);
   }
 
   get replica(): AsyncReplicaGuard | DurableReplicaGuard {

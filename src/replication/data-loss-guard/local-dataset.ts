@@ -26,8 +26,8 @@ import type { GuardContext } from './guard-context.js';
 export type ReplicaSave = 'running' | 'stopping' | null;
 
 /** Whether `data-loss-guards` applies. Durable groups and members have stricter rules. */
-export function hasAsyncGuards({ config: { values }, ports: { administration } }: Server): boolean {
-  return values['data-loss-guards'] && values['min-replicas-to-acknowledge'] === 0 && administration === null;
+export function hasAsyncGuards({ config, ports: { administration } }: Server): boolean {
+  return config.values['data-loss-guards'] && !config.isDurable && administration === null;
 }
 
 export class LocalDataset {

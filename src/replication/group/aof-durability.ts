@@ -21,10 +21,7 @@ export class AofDurability {
   get facts(): LogFacts {
     const { server, aof, durability } = this;
     const isWanted = server.config.values.appendonly;
-    const identity =
-      durability === 'nothing' || server.config.values['min-replicas-to-acknowledge'] === 0
-        ? null
-        : this.identityOfLog();
+    const identity = durability === 'nothing' || !server.config.isDurable ? null : this.identityOfLog();
     return {
       durability,
       isBeingBuilt: isWanted && !aof.isComplete,

@@ -13,27 +13,21 @@
  * The methods (`onPromoted`, `onRecord`, `requestVote` and so on) turn what happens into events. GroupDriver passes each event to the state
  * machine together with a fresh snapshot of the server's facts (state-machine-inputs.ts), writes the resulting state to the group file, and
  * performs the actions. `reevaluate` sends an empty event when time has passed or the facts may have changed; the hooks that run on every
- * turn skip it in a settled group. The getters read the machine's state, for write-quorum-wait.ts, which holds the replies, for INFO and
- * for the cluster. Without durable mode every master leads, and nothing is limited.
+ * turn skip it in a settled group. The getters serve the write path (write-quorum-wait.ts), and other readers get a
+ * GroupStatus. Without durable mode every master leads, and nothing is limited.
  */
 import { MAX_LEASE_MS } from '../../base/config/directives/replication.js';
-import { hasAddress } from '../../failover/durable/addresses.js';
 import type { VoterStatus } from '../../failover/durable/voter-status.js';
 import type { FollowingRefusal } from '../../failover/durable/master-acceptance-rules.js';
 import type { GroupMachine } from '../../failover/durable/group-machine.js';
 import {
-  witnessesIn,
   hasMember,
   isBelowConfiguredQuorum,
   membershipsOf,
   type GroupRecord,
   type MemberAddress,
 } from '../../failover/durable/membership-record.js';
-import {
-  compareHistories,
-  storedTerm,
-  type HistoryPosition,
-} from '../../failover/durable/history-position.js';
+import { storedTerm, type HistoryPosition } from '../../failover/durable/history-position.js';
 import type { QuorumRequirement } from '../../failover/durable/quorum.js';
 import type {
   CampaignCause,
@@ -41,11 +35,9 @@ import type {
   LogFacts,
   ServerFacts,
 } from '../../failover/durable/state-machine-types.js';
-import { isVoter } from '../../failover/durable/election-rule.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import { REPLICA_SILENCE_MS } from '../../failover/durable/timeouts.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
-import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/unavailability-reason.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { AcknowledgingMember } from '../replica/acknowledger.js';
@@ -54,6 +46,7 @@ import type { ClusterNode } from '../ports.js';
 import { BusyPeers } from './busy-peers.js';
 import { AofDurability } from './aof-durability.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
+import { groupStatusOf, isLocalVoter, type GroupState, type GroupStatus } from './group-status.js';
 import { GroupFileError, NO_FILE, type FoundFile } from './group-state-file.js';
 import { MasterLossDetector } from './master-loss-detector.js';
 import type { IncompatiblePeers } from './incompatible-peers.js';
@@ -90,7 +83,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   /** Called after each event of the state machine, before its actions. */
   readonly stepListeners: (() => void)[] = [];
   private readonly driver: GroupDriver;
-  readonly machine: GroupMachine;
+  private readonly machine: GroupMachine;
   readonly shutdown: CleanShutdownRecord;
   readonly silence: MasterLossDetector;
   readonly busyPeers: BusyPeers;
@@ -131,12 +124,26 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   get isEnabled(): boolean {
-    return this.acknowledgements > 0;
+    return this.context.server.config.isDurable;
   }
 
   /** This server is a master that may acknowledge writes. Without durable mode every master may. */
   get isLeading(): boolean {
     return this.machine.leader !== null || (!this.isEnabled && this.isMaster);
+  }
+
+  /** This server leads, and the first record of its term is committed. */
+  get isEstablished(): boolean {
+    return this.machine.leader?.isEstablished === true;
+  }
+
+  /** This server has won an election, and waits for its promotion. */
+  get isElected(): boolean {
+    return this.machine.isElected;
+  }
+
+  get isCampaigning(): boolean {
+    return this.machine.isCampaigning;
   }
 
   get isCampaigningMaster(): boolean {
@@ -149,10 +156,6 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   get electionPenalty(): number {
     return this.context.server.config.values['durable-handicap'];
-  }
-
-  get wasPromotedOnRequest(): boolean {
-    return this.machine.wasPromotedOnRequest;
   }
 
   get requirements(): readonly QuorumRequirement[] {
@@ -174,6 +177,16 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   get hasSavedRecord(): boolean {
     return !this.isEnabled || this.machine.member.hasSavedRecord;
+  }
+
+  /** Whether the group file has this server's present durability claim. */
+  get hasSavedClaim(): boolean {
+    return this.machine.member.claims.isSettled;
+  }
+
+  /** The record with which this replica's master has introduced itself. */
+  get masterRecord(): GroupRecord | null {
+    return this.machine.follower.master?.record ?? null;
   }
 
   get hasDurableMaster(): boolean {
@@ -245,71 +258,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.leader?.survivesFailure(this.nowMs, this.facts) === true;
   }
 
-  /** Why the last attempt to become master was refused; empty after a success. */
-  get refusal(): string {
-    return this.machine.refusalText;
-  }
-
-  /** What this server is waiting for; null while it acknowledges writes, or receives the stream or a snapshot of a master. */
-  get wait(): Wait | null {
-    const { leader, missingVoters } = this.machine;
-    const { record, facts } = this;
-    if (leader !== null) return this.isBlockedByDisk ? waitFor('disk') : leader.wait(this.nowMs, facts);
-    if (!this.hasStarted || ((facts.isLinkUp || facts.isSynchronising) && !facts.hasLostMaster)) return null;
-    return waitWithoutMaster({
-      record,
-      missingVoters,
-      lacksMasters: facts.hasLostMaster && this.context.clusterNode()?.lacksMasters() === true,
-      hasBadDisk: this.hasDiskProblem || this.isDiskSlow,
-      mayCampaign: this.configuredPriority !== 0 || (facts.isClusterNode && !facts.electsInShard),
-    });
-  }
-
-  /** The unresponsive members that may be the only ones with an acknowledged write, if that is why the last election failed. */
-  get awaitedServers(): readonly MemberAddress[] {
-    const { refusal } = this.machine;
-    return refusal?.kind === 'missing-copies' ? refusal.missing : [];
-  }
-
-  /** The members with data whose responses the last election lacked. */
-  get silentMembers(): readonly MemberAddress[] {
-    const { refusal, member } = this.machine;
-    const { record } = member;
-    if (refusal === null || !('missing' in refusal) || record === null) return [];
-    return refusal.missing.filter((address) => !hasAddress(witnessesIn(record), address));
-  }
-
-  /** The history position of a group's data that this server has loaded without its group file; null at other times. */
-  get orphanedHistory(): HistoryPosition | null {
-    return this.machine.member.orphan?.history ?? null;
-  }
-
   get record(): GroupRecord | null {
     return this.machine.member.record;
-  }
-
-  /** The last committed membership record; null unless this server leads. */
-  get committedRecord(): GroupRecord | null {
-    return this.machine.leader?.committed ?? null;
-  }
-
-  /** Whether a membership change is in progress. It begins when the master persists its next record. */
-  get isChangingMembers(): boolean {
-    const { record, proposal } = this.machine.member;
-    return [record, proposal].some((each) => each !== null && each.former !== null);
-  }
-
-  get isVoter(): boolean {
-    const state = this.machine.member.persistent;
-    return state.record !== null && isVoter(state, state.record);
-  }
-
-  /** Whether the membership change that adds this server is still in progress, so that its vote replaces no former member's yet. */
-  get isJoining(): boolean {
-    const { record, id } = this.machine.member;
-    return (
-      record !== null && record.former !== null && hasMember(record, id) && !hasMember(record.former, id)
-    );
   }
 
   get memberId(): MemberId {
@@ -320,30 +270,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.member.history(this.facts);
   }
 
-  /** This server leads, or is a member whose acknowledgements count at its master, as far as it knows. */
-  get isInSync(): boolean {
-    const { leader, follower, member } = this.machine;
-    if (leader !== null) return leader.isEstablished;
-    // In a switchover the successor introduced itself before it led, so its position does not apply.
-    const isBehind =
-      follower.master?.isMaster === true && compareHistories(this.history, follower.master.history) < 0;
-    return member.isMember && !isBehind && member.record?.away.includes(member.id) === false;
-  }
-
-  get isRecovering(): boolean {
-    return !this.machine.member.isIntact;
-  }
-
   get isDiscarded(): boolean {
     return this.machine.member.isDiscarded;
   }
 
   get promised(): Term {
     return this.machine.member.promised;
-  }
-
-  get isMember(): boolean {
-    return this.machine.member.isMember;
   }
 
   /** This master does not lead yet, so its offset is no position in the group's stream. */
@@ -406,15 +338,27 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return sinceMs === null ? 0 : this.nowMs - sinceMs;
   }
 
-  /** INFO's `durable_state`. */
-  get stateName(): 'leading' | 'standing' | 'not-leading' | 'apart' | 'following' {
+  get stateName(): GroupState {
     if (this.machine.leader !== null) return 'leading';
     if (this.machine.isCampaigning) return 'standing';
     if (this.isMaster) return 'not-leading';
     return this.context.link()?.isUp === true ? 'following' : 'apart';
   }
 
-  get status(): VoterStatus {
+  /** Builds a new value, so the write path uses the getters instead. */
+  status(): GroupStatus {
+    return groupStatusOf(this.machine, this.nowMs, this.facts, {
+      state: this.stateName,
+      hasStarted: this.hasStarted,
+      isBlockedByDisk: this.isBlockedByDisk,
+      hasBadDisk: this.hasDiskProblem || this.isDiskSlow,
+      lacksMasters: this.context.clusterNode()?.lacksMasters() === true,
+      configuredPriority: this.configuredPriority,
+    });
+  }
+
+  /** What this server tells other members of itself. */
+  get introduction(): VoterStatus {
     return this.machine.status({ nowMs: this.nowMs, facts: this.facts });
   }
 
@@ -536,10 +480,9 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   onSynchronised(): void {
-    const { member, follower } = this.machine;
-    const record = follower.master?.record ?? null;
+    const record = this.masterRecord;
     // A dataset from the files of an older release has no term.
-    if (member.isDiscarded && record !== null) this.context.history.term ??= storedTerm(record);
+    if (this.isDiscarded && record !== null) this.context.history.term ??= storedTerm(record);
     this.driver.send({
       kind: this.context.link()?.isCatchingUp === true ? 'caught-up' : 'synchronised',
     });
@@ -580,7 +523,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   everySecond(): void {
     this.reevaluate();
     // A stale host name may have led to another replica. Only a member is redirected from there, and no server becomes a member there.
-    if (this.isEnabled && this.machine.follower.master?.isMaster === false && !this.isVoter)
+    if (this.isEnabled && this.machine.follower.master?.isMaster === false && !isLocalVoter(this.machine))
       this.context.link()?.checkName();
   }
 

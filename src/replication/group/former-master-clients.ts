@@ -89,7 +89,7 @@ export class FormerMasterClients {
 
   private get isDurable(): boolean {
     const { mode, config } = this.server;
-    return mode === 'standalone' && config.values['min-replicas-to-acknowledge'] > 0;
+    return mode === 'standalone' && config.isDurable;
   }
 
   private clientsOfMaster(): readonly Client[] {

@@ -15,25 +15,25 @@ import type { DurableGroup } from './durable-group.js';
 
 export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster: boolean): void {
   if (!group.isEnabled) return;
-  const { record, orphanedHistory, wait } = group;
-  const history = orphanedHistory ?? group.history;
+  const status = group.status();
+  const { record, orphanedHistory, leadership, wait } = status;
+  const history = orphanedHistory ?? status.history;
   const witnesses = record?.witnesses.length ?? 0;
   info.field('min_replicas_to_acknowledge', group.acknowledgements);
-  info.field('durable_state', group.stateName);
+  info.field('durable_state', status.state);
   info.field('durable_group', record?.group ?? '');
-  // The id is in the group's file, which the server reads after its dataset.
-  info.field('durable_member', group.hasStarted ? group.memberId : '');
-  info.field('durable_term', group.promised.number);
+  info.field('durable_member', status.memberId ?? '');
+  info.field('durable_term', status.promised.number);
   info.field(
     'durable_history_term',
     record === null && orphanedHistory === null ? '' : formatTerm(history.term),
   );
   info.field('durable_history_offset', history.offset);
-  info.field('durable_is_member', group.isMember);
-  info.field('durable_is_voter', group.isVoter);
-  info.field('durable_is_joining', group.isJoining);
-  info.field('durable_recovering', group.isRecovering);
-  info.field('durable_counts', group.isInSync);
+  info.field('durable_is_member', status.isMember);
+  info.field('durable_is_voter', status.isVoter);
+  info.field('durable_is_joining', status.isJoining);
+  info.field('durable_recovering', status.isRecovering);
+  info.field('durable_counts', status.isInSync);
   info.field(
     'durable_members',
     record?.members.filter(({ id }) => !record.witnesses.includes(id)).length ?? 0,
@@ -45,18 +45,18 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   // A master can die before it has told the sentinels of its newest replicas.
   info.field('durable_replicas', record === null ? '' : replicasIn(record).join(','));
   // Until a change is complete, each decision also needs a quorum of the old members.
-  info.field('durable_members_changing', group.isChangingMembers);
+  info.field('durable_members_changing', status.isChangingMembers);
   info.field(
     'durable_answers_needed',
     record === null ? 0 : Math.max(1, maxOf(membershipsOf(record).map(votesNeeded)) - witnesses),
   );
-  if (group.stateName === 'leading') {
+  if (leadership !== null) {
     info.field('durable_members_connected', group.connectedMembers);
     info.field('durable_replicas_needed', maxOf(group.requirements.map(({ needed }) => needed)));
     info.field('durable_replicas_without_mode', group.nonDurableReplicas);
     info.field('durable_isolated', group.isIsolated);
   }
-  const committed = group.committedRecord;
+  const committed = leadership?.committed;
   if (committed?.list !== undefined) {
     info.field('durable_list', committed.list.names.join(','));
     info.field(
@@ -73,7 +73,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_disk_problem', group.hasDiskProblem);
   info.field('durable_fsync_overdue', group.isFsyncOverdue);
   info.field('durable_disk_slow', group.isDiskSlow);
-  if (isMaster) info.field('durable_survives_failure', group.survivesFailure);
+  if (isMaster) info.field('durable_survives_failure', leadership?.survivesFailure === true);
   info.field('durable_priority', group.configuredPriority);
   info.field('durable_handicap', group.electionPenalty);
   info.field('durable_wait', wait?.reason ?? '');
@@ -81,9 +81,9 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_wait_needs_voters', wait?.needsVoters === true);
   const { addresses: oldReleases } = group.oldReleases;
   if (oldReleases.length > 0) info.field('durable_old_releases', oldReleases.join(','));
-  info.field('durable_refusal', group.refusal);
-  info.field('durable_awaited_copies', group.awaitedServers.map(formatAddress).join(','));
-  info.field('durable_silent_members', group.silentMembers.map(formatAddress).join(','));
+  info.field('durable_refusal', status.refusal);
+  info.field('durable_awaited_copies', status.awaitedServers.map(formatAddress).join(','));
+  info.field('durable_silent_members', status.silentMembers.map(formatAddress).join(','));
 }
 
 function replicasIn(record: GroupRecord): string[] {

@@ -28,7 +28,7 @@ export function groupIntroduction(
   isSwitchingOver: boolean,
 ): GroupIntroduction | null {
   // Read first, because the step may change the status after it has recorded what the master is told.
-  const { status } = group;
+  const status = group.introduction;
   group.onHandshake();
   if (!group.isEnabled) return null;
   const local = { host: localHost, port: replicationPort(server.config.values) };
@@ -72,7 +72,7 @@ export function introduceMember(
     options.memberId = replica.id;
     group.onReplicaIntroduced(replica, address);
   }
-  const { status } = group;
+  const status = group.introduction;
   if (group.isEnabled || hasDissolved(status, replica)) reply.simple(`GROUP ${formatVoterStatus(status)}`);
   else reply.ok();
 }

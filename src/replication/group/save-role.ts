@@ -8,7 +8,7 @@ import type { Server } from '../../engine/server/server.js';
 export function saveRole({ config, configWriter, log, mode, shutdown }: Server): void {
   // A cluster node has its role in nodes.conf.
   if (mode === 'cluster' || config.filePath === null) return;
-  if (config.values['min-replicas-to-acknowledge'] === 0 && !shutdown.isInProgress) return;
+  if (!config.isDurable && !shutdown.isInProgress) return;
   configWriter.rewrite((error) => {
     if (error !== null) log.warning(`The new role is not in the configuration file: ${error}`);
   });

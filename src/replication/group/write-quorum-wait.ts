@@ -109,8 +109,8 @@ export class WriteQuorumWait implements ReplicaConfirmation {
     // The first replies are made before the first update.
     const { config, heldReplies } = server;
     this.lease = new ReadLease(config.values['durable-lease']);
-    config.follow(['min-replicas-to-acknowledge'], (values) => {
-      heldReplies.sparesPlainReplies = values['min-replicas-to-acknowledge'] > 0;
+    config.follow(['min-replicas-to-acknowledge'], () => {
+      heldReplies.sparesPlainReplies = config.isDurable;
     });
   }
 

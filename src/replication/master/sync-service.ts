@@ -126,11 +126,7 @@ export class SyncService {
     const options = this.replconfOptionsOf(client);
     const session = new ReplicaSession(client, connection, options, isLegacy, server.steadyNowMs);
     server.log.notice(`Replica ${session.name} asks for synchronization`);
-    if (
-      server.config.values['min-replicas-to-acknowledge'] > 0 &&
-      options.memberId === null &&
-      !options.isFollower
-    ) {
+    if (server.config.isDurable && options.memberId === null && !options.isFollower) {
       server.log.warning(
         `Replica ${session.name} is not in durable mode, so it does not count toward the write quorum.`,
       );

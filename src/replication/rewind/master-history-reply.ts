@@ -13,7 +13,7 @@ export function offerHistory(
   { reply, server }: Client,
   memberId: string,
 ): void {
-  const { leader } = group.machine;
+  const { leadership: leader } = group.status();
   if (!group.hasStarted) return reply.error(LOADING);
   if (leader === null) return reply.simple(NOT_LEADING);
   const { record, committed, start } = leader;

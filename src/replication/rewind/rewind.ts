@@ -125,9 +125,7 @@ export class Rewind {
   /** The rewind waits while an earlier durability claim may still be on disk, because the truncation could falsify that claim. */
   private get isReady(): boolean {
     const { suspension, shutdown } = this.context.server;
-    return (
-      this.context.group().machine.member.claims.isSettled && !suspension.isActive && !shutdown.isInProgress
-    );
+    return this.context.group().hasSavedClaim && !suspension.isActive && !shutdown.isInProgress;
   }
 
   /** Starts a rewind, or waits for one to become possible. Returns false if only a full resynchronization helps. */

@@ -71,7 +71,7 @@ export class StartupRewind {
 
   private readFiles(): PersistentState | null {
     const { values } = this.server.config;
-    if (!values.appendonly || values['min-replicas-to-acknowledge'] === 0) return null;
+    if (!values.appendonly || !this.server.config.isDurable) return null;
     try {
       const { saved, isFileCopied } = this.file.read();
       this.directory.load();

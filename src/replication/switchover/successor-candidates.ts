@@ -161,7 +161,7 @@ export class SuccessorCandidates {
     const link = openPeerLink(this.server, successor.address, onClose, onError);
     successor.link = link;
     link.send(['PING'], onError);
-    if (this.server.config.values['min-replicas-to-acknowledge'] > 0) {
+    if (this.server.config.isDurable) {
       link.send(['REPLCONF', 'handicap', '?'], (reported) => {
         if (typeof reported === 'number') successor.electionPenalty = reported;
       });

@@ -179,7 +179,7 @@ export class BurstRun {
       campaign: (name: string) => group.stateOf(name)?.stateName === 'standing',
       victory: (name: string) => group.stateOf(name)?.isLeading && !formerMasters.includes(name),
       discard: (name: string) => group.stateOf(name)?.isDiscarded,
-      change: (name: string) => group.stateOf(name)?.isChangingMembers,
+      change: (name: string) => group.stateOf(name)?.status().isChangingMembers,
     }[until]!;
     for (let leftMs = STATE_MS; leftMs > 0 && !group.names.some(isReached); leftMs--) group.advance(1);
   }

@@ -61,7 +61,7 @@ export class Voters extends SimulatedSentinels {
     return this.names
       .map(
         (name) =>
-          `${name}: ${this.stateOf(name)?.stateName ?? 'no server'} (${this.stateOf(name)?.refusal ?? ''})`,
+          `${name}: ${this.stateOf(name)?.stateName ?? 'no server'} (${this.stateOf(name)?.status().refusal ?? ''})`,
       )
       .join('; ');
   }

@@ -100,7 +100,7 @@ const RULES = {
     group.each('abc', 'kill');
     group.each('a', 'start');
     group.until(() => group.stateOf('a')!.hasStarted);
-    return !group.stateOf('a')!.isRecovering;
+    return !group.stateOf('a')!.status().isRecovering;
   },
 };
 

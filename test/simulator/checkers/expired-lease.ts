@@ -10,12 +10,12 @@ import { electsInShard, keepsShardGuarantees } from '../run/leadership.js';
 export function checkExpiredLease(scene: Scene): void {
   if (scene.plan.kind !== 'serve' && !hasShardElections(scene.plan)) return;
   scene.on('turn', (member, { replication: { group } }) => {
-    const record = group.committedRecord;
+    const record = group['machine'].leader?.committed ?? null;
     if (record === null || group.servesAlone) return;
     if (scene.machines === null && !(electsInShard(scene, member) && keepsShardGuarantees(scene))) return;
     for (const other of scene.world.members) {
       const replication = other.dataService?.replication;
-      const former = replication?.group.committedRecord;
+      const former = replication?.group['machine'].leader?.committed;
       if (former?.group !== record.group || compareTerms(former.term, record.term) >= 0) continue;
       if (replication?.acknowledged.hasLease === true)
         scene.violate('ended-lease', `${member.name} leads, and ${other.name} still answers reads`);

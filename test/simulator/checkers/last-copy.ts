@@ -84,7 +84,7 @@ function watchVoters(scene: Scene): (server: SimulatedMember) => boolean {
   scene.on('turn', (server, { replication: { group } }) => {
     if (!group.hasStarted) return;
     ids.set(server, group.memberId);
-    const record = group.isLeading ? group.committedRecord : null;
+    const record = group['machine'].leader?.committed ?? null;
     if (record === null) return;
     const shard = shardNumberOf(server.name);
     const latest = records.get(shard);

@@ -23,7 +23,7 @@ export function checkSteadyMaster(scene: Scene): void {
     if (masters.at(-1) === name || group.promised.number < (latestTerms.get(id) ?? 0)) return;
     latestTerms.set(id, group.promised.number);
     if (
-      group.wasPromotedOnRequest &&
+      group.status().wasPromotedOnRequest &&
       masters.filter((each) => each === name).length > (cluster === null ? 0 : 1)
     )
       scene.violate('steady-master', `the role has gone from ${masters.join(' to ')} and back to ${name}`);

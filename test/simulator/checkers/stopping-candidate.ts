@@ -12,16 +12,15 @@ export function checkStoppingCandidate(scene: Scene): void {
     dataService?.server.shutdown.addParticipant({
       report: () => {
         const { role, group } = dataService.replication;
-        if (role !== null && !group.machine.isCampaigning && !group.machine.isElected)
-          stopping.add(dataService);
+        if (role !== null && !group.isCampaigning && !group.isElected) stopping.add(dataService);
       },
     }),
   );
   scene.on('turn', ({ name }, service) => {
     if (!stopping.has(service)) return;
-    const { machine } = service.replication.group;
+    const { group } = service.replication;
     if (!service.server.shutdown.isFinishing) stopping.delete(service);
-    else if (machine.leader !== null && !machine.wasPromotedOnRequest && !machine.isForced)
+    else if (group.stateName === 'leading' && !group.status().wasPromotedOnRequest && !group.servesAlone)
       scene.violate('stopping-candidate', `${name} has won an election during its shutdown`);
   });
 }

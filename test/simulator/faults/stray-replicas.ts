@@ -63,7 +63,7 @@ function isForgotten(world: Scene['world'], name: string): boolean {
 export function releaseFormerMembers(scene: Scene): void {
   for (const { member, service } of scene.dataServers) {
     const isGivenUp =
-      scene.losses?.isToleranceExceeded === true && service.replication.group.status.isEmpty === true;
+      scene.losses?.isToleranceExceeded === true && service.replication.group.introduction.isEmpty === true;
     if (scene.mode.wasAlwaysGuaranteed && !isGivenUp) continue;
     const master = serversIn(scene, groupOf(member.name)).find(
       (server) => replicationField(server, 'durable_state') === 'leading',

@@ -38,7 +38,7 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
     if (serversIn(scene, groupOf(name)).every(isPlain)) return true;
     // The last record of the change may be on the master alone.
     const isChanging = ({ dataService }: SimulatedMember): boolean =>
-      dataService?.replication.group.isChangingMembers === true;
+      dataService?.replication.group.status().isChangingMembers === true;
     if (serversIn(scene, groupOf(name)).some(isChanging)) return false;
     const isNamed = ({ host, local }: GroupMember): boolean =>
       hosts.includes(host) || hosts.includes(local?.host ?? '');
@@ -55,7 +55,7 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
       serversIn(scene, groupOf(name)).every((each) => acknowledgementsAt(each) === 0)
     );
   // The last record of a change may be on the master alone. Then only the master can lead the group.
-  if (group.record?.former !== null || !group.isMember) return false;
+  if (group.record?.former !== null || !group.status().isMember) return false;
   const record = latestRecord(scene, service);
   return record?.former === null && record.members.some(({ id }) => id === group.memberId);
 }

@@ -73,9 +73,9 @@ export class LossAcceptance {
  * acknowledge, together with the servers that have taken the addresses of lost ones. During a change that holds for both sets of members.
  */
 function hasVoters({ world }: Scene, { service }: RunningServer, running: readonly RunningServer[]): boolean {
-  const { isMember, record } = service.replication.group;
+  const { isMember, record } = service.replication.group.status();
   if (!isMember || record === null || !hasFormed(record)) return false;
-  const statuses = running.map((each) => each.service.replication.group.status);
+  const statuses = running.map((each) => each.service.replication.group.introduction);
   const votes = ({ id }: GroupMember): boolean =>
     statuses.some((status) => status.record?.group === record.group && hasOrHadId(status, id));
   const hasSuccessor = ({ host, local }: GroupMember): boolean =>
@@ -91,7 +91,7 @@ function hasVoters({ world }: Scene, { service }: RunningServer, running: readon
 
 /** Servers that do not know how much of the stream they have restored are compared by the last record that they knew. */
 function compareData({ service: a }: RunningServer, { service: b }: RunningServer): number {
-  const [first, second] = [a.replication.group.status, b.replication.group.status];
+  const [first, second] = [a.replication.group.introduction, b.replication.group.introduction];
   return (
     compareHistories(first.history, second.history) ||
     compareTerms(first.record?.term ?? NO_TERM, second.record?.term ?? NO_TERM)

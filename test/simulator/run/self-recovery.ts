@@ -15,7 +15,7 @@ import type { Scene } from './scene.js';
 export function areAllMembersBack({ world, mode }: Scene, servers: readonly SimulatedMember[]): boolean {
   const running = servers.flatMap(({ name, dataService }) => {
     const group = dataService?.replication.group;
-    return group?.isEnabled === true && group.hasStarted ? [{ name, answer: group.status }] : [];
+    return group?.isEnabled === true && group.hasStarted ? [{ name, answer: group.introduction }] : [];
   });
   const records = running.flatMap(({ answer }) => answer.record ?? []).sort((a, b) => compareRecords(b, a));
   const [latest] = records;

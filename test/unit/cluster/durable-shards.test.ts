@@ -426,7 +426,9 @@ describe('a master that restarts with its data, and without its nodes.conf', () 
     cluster.kill('r1-1');
     restartAsNewNode();
     cluster.until(() => isLeading('r1-2'), 10_000);
-    expect(cluster.cluster('m1').replication.group.refusal).toContain('restore its cluster-config-file');
+    expect(cluster.cluster('m1').replication.group.status().refusal).toContain(
+      'restore its cluster-config-file',
+    );
     cluster.restart('r1-1');
     cluster.untilHolds(() => hasWrite('r1-2'), 10_000);
   });

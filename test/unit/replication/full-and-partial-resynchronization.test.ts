@@ -1,5 +1,6 @@
 /** Full and partial resynchronisation between servers, with both sides running. */
 import { describe, expect, it } from 'vitest';
+import { ABSENT_PORTS } from '../../../src/engine/server/ports.js';
 import {
   PORT,
   ReplicationWorld,

@@ -104,7 +104,7 @@ function maxPauseMs({ server }: Client): number {
   const { values } = server.config;
   const isManagedNode = server.mode === 'cluster' && server.ports.administration !== null;
   const timeoutMs = values[isManagedNode ? 'cluster-node-timeout' : 'durable-election-timeout'];
-  return values['min-replicas-to-acknowledge'] > 0 && timeoutMs > 0 ? 2 * timeoutMs : Infinity;
+  return server.config.isDurable && timeoutMs > 0 ? 2 * timeoutMs : Infinity;
 }
 
 export function unpauseClients(client: Client): void {

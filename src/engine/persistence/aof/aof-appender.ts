@@ -283,7 +283,7 @@ export class AofAppender implements PropagationSink {
    * durable group relies on that position.
    */
   private get awaitsEarlierFile(): boolean {
-    return this.earlierFiles.length > 0 && this.server.config.values['min-replicas-to-acknowledge'] > 0;
+    return this.earlierFiles.length > 0 && this.server.config.isDurable;
   }
 
   /** Whether writing is postponed because a running fsync would block the write, and with it all clients. */
@@ -293,7 +293,7 @@ export class AofAppender implements PropagationSink {
     if (this.awaitsEarlierFile) return true;
     if (policy === 'no') return false;
     if (policy === 'always' || server.heldReplies.awaitsAof) return true;
-    if (server.config.values['min-replicas-to-acknowledge'] > 0) return false;
+    if (server.config.isDurable) return false;
     const nowMs = server.platform.clock.monotonicMs();
     if (this.postponedSinceMs < 0) this.postponedSinceMs = nowMs;
     if (nowMs - this.postponedSinceMs < MAX_POSTPONEMENT_MS) return true;

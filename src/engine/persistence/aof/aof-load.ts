@@ -154,7 +154,7 @@ export class AofLoad {
     // A rewrite opens the next increment before the last one is complete, so empty files may follow an incomplete one.
     const isLast = this.files.slice(index + 1).every((later) => directory.sizeOf(later.name) === 0);
     // As in Redis, the next start would load the truncated file and the later ones. A durable group would rely on that dataset.
-    if (!isLast && config.values['min-replicas-to-acknowledge'] > 0) return this.fail(NOT_LAST);
+    if (!isLast && config.isDurable) return this.fail(NOT_LAST);
     const blocker = this.truncationBlocker(this.files[index], torn.completeBytes);
     if (blocker !== null) return this.fail(blocker);
     this.wasTruncated = true;
@@ -169,7 +169,7 @@ export class AofLoad {
   private keepEnd(name: string, offset: number, next: () => void): void {
     const { server, directory } = this.context;
     const { log, config } = server;
-    if (config.values['min-replicas-to-acknowledge'] > 0 || !config.values['data-loss-guards']) return next();
+    if (config.isDurable || !config.values['data-loss-guards']) return next();
     const cause = `The last bytes of ${name} are incomplete.`;
     directory.rescuedFiles.saveTruncatedEnd(directory.pathOf(name), offset, cause, (saveProblem) => {
       if (saveProblem === null) return next();

@@ -14,8 +14,9 @@ interface OpenIncrement {
   isTruncated: boolean;
 }
 
-export function usesWatermark({ config: { values } }: Server): boolean {
-  return values.appendonly && (values['aof-checksum'] || values['min-replicas-to-acknowledge'] > 0);
+export function usesWatermark({ config }: Server): boolean {
+  const { values } = config;
+  return values.appendonly && (values['aof-checksum'] || config.isDurable);
 }
 
 export class FsyncWatermarkRecorder {

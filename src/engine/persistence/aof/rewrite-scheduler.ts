@@ -118,9 +118,7 @@ export class RewriteScheduler {
     const failures = status.aofRewriteFailuresInARow;
     if (this.isScheduled) {
       // A replica is not in sync in its durable group until it has an AOF, and a failed AOF refuses writes.
-      const isUrgent =
-        this.log.rewriteMode === 'begin' &&
-        (config.values['min-replicas-to-acknowledge'] > 0 || !status.aofLastWriteOk);
+      const isUrgent = this.log.rewriteMode === 'begin' && (config.isDurable || !status.aofLastWriteOk);
       if (!this.limit.holds(failures, nowMs, isUrgent)) this.begin();
       return;
     }

@@ -88,7 +88,9 @@ class Trial {
   }
 
   private termLedBy(host: string): number {
-    return this.steps.world.serverOf(host)?.replication.group.committedRecord?.term.number ?? 0;
+    return (
+      this.steps.world.serverOf(host)?.replication.group.status().leadership?.committed?.term.number ?? 0
+    );
   }
 
   private isReplaced(former: string): boolean {
@@ -135,7 +137,8 @@ class Trial {
     const { world } = steps;
     const repairs = lossy.map((host) => impairLink(world, host, 'packet loss'));
     const isTakenOver = (): boolean =>
-      this.isReplaced(master) && world.serverOf(this.master)?.replication.group.wasPromotedOnRequest === true;
+      this.isReplaced(master) &&
+      world.serverOf(this.master)?.replication.group.status().wasPromotedOnRequest === true;
     if (world.holdsWithin(isTakenOver, LINK_FAULTS['packet loss'].limitMs))
       steps.scene.violate(
         'steady-master',

@@ -109,7 +109,7 @@ export class Steps {
   private areReplaced(left: readonly string[]): boolean {
     const late = this.roster.members.find((host) => {
       const group = this.world.serverOf(host)?.replication.group;
-      return group?.isVoter !== true || group.record?.members.length === 1;
+      return group?.status().isVoter !== true || group.record?.members.length === 1;
     });
     if (left.length === 0 || late === undefined) return true;
     this.scene.violate('replaced-first', `${left.join()} has left before ${late} has a vote`);

@@ -137,7 +137,7 @@ export class ShardedGroup extends ServedMachines {
       const keepsUp =
         works &&
         world.isReady(machine.name) &&
-        loaded.every(({ dataService }) => dataService!.replication.group.isInSync);
+        loaded.every(({ dataService }) => dataService!.replication.group.status().isInSync);
       machine.keepingUpSinceMs = keepsUp ? (machine.keepingUpSinceMs ?? world.nowMs) : null;
       if (world.nowMs - (machine.keepingUpSinceMs ?? Infinity) >= KEEPING_UP_MS) machine.state = 'whole';
     }
@@ -207,7 +207,7 @@ function isOn(shard: NamedShard, machine: string): boolean {
 function describeServer({ name, dataService }: SimulatedMember): string[] {
   if (dataService === null) return [];
   const { replication, cluster } = dataService;
-  const { stateName, isInSync, promised, wait } = replication.group;
+  const { state: stateName, isInSync, promised, wait } = replication.group.status();
   const facts = {
     counts: isInSync,
     term: promised.number,

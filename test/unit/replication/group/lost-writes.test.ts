@@ -45,7 +45,10 @@ test('a log that is truncated while its server runs is rewritten', () => {
   group.each('abc', 'kill');
   group.each('b', 'start');
   group.until(() => group.stateOf('b')!.hasStarted);
-  expect([group.stateOf('b')!.isRecovering, group.service('b').server.keyspace.size]).toEqual([false, 2]);
+  expect([group.stateOf('b')!.status().isRecovering, group.service('b').server.keyspace.size]).toEqual([
+    false,
+    2,
+  ]);
 });
 
 test('an idle group does not write its watermarks', () => {

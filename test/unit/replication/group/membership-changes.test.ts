@@ -96,7 +96,7 @@ describe('a dead replica', () => {
     const group = new Group(['a', 'b', 'c']);
     group.pause('c');
     group.addReplica('d', 'a');
-    group.until(() => group.service('d').replication.group.isMember);
+    group.until(() => group.service('d').replication.group.status().isMember);
     expect(group.info('d').durable_members).toBe('3');
   });
 

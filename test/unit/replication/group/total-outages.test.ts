@@ -148,7 +148,7 @@ describe('after all servers have stopped', () => {
     group.point('b', 'a');
     group.untilHolds(() => group.call('b', 'GET', 'key') === 'without c', 10_000);
     group.advance(3000);
-    expect(group.member('b').dataService?.replication.group.isMember).toBe(false);
+    expect(group.member('b').dataService?.replication.group.status().isMember).toBe(false);
     for (const name of ['a', 'b']) group.losePower(name, false);
     for (const name of NAMES) group.restart(name);
     group.untilWrites('a');

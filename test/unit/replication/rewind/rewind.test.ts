@@ -111,7 +111,7 @@ describe('a replaced master that starts', () => {
     heal();
     group.each('a', 'start');
     group.until(() => group.stateOf('a')!.hasStarted);
-    expect([group.rewinds, group.stateOf('a')!.isRecovering]).toEqual([1, state === 'recovering']);
+    expect([group.rewinds, group.stateOf('a')!.status().isRecovering]).toEqual([1, state === 'recovering']);
   });
 
   it('loads all of its log if no member answers, and goes back later', () => {
@@ -133,7 +133,7 @@ describe('a replaced master that starts', () => {
     group.untilHolds(() => group.stateOf('a')!.hasStarted);
     heal();
     const { server, replication } = group.service('a');
-    group.until(() => replication.history.offset > replication.group.machine.follower.intactAtOffset);
+    group.until(() => replication.history.offset > replication.group['machine'].follower.intactAtOffset);
     let steps = 0;
     // The answer to a member's waiting question makes such a turn.
     replication.group.stepListeners.push(() => {
