@@ -3,7 +3,8 @@
  * it. Pure.
  *
  * Each end sends a random challenge. Once it has the peer's challenge, it sends a digest of both for each of its secrets, and repeats that
- * whenever its secrets change. So a link survives a rotation, unless the peer lacks the new secret.
+ * whenever its secrets change. So a link survives a rotation, unless the peer lacks the new secret. The acceptor sends digests only to an
+ * initiator that has proved a secret, because anybody can connect, and a digest allows offline guessing.
  *
  * The frames have a protocol version that no bus message has, so Redis nodes and nodes without secrets ignore them.
  */
@@ -49,17 +50,25 @@ export class LinkAuthenticator {
 
   /** `pending`: the peer has sent no digest yet. */
   get verdict(): 'admitted' | 'pending' | 'refused' {
-    const { secrets, peerDigests } = this;
-    if (secrets.areOptional()) return 'admitted';
-    if (peerDigests.length === 0) return 'pending';
+    if (this.secrets.areOptional()) return 'admitted';
+    if (this.peerDigests.length === 0) return 'pending';
+    return this.isPeerProved ? 'admitted' : 'refused';
+  }
+
+  /** Whether the next frame has digests. */
+  get sendsDigests(): boolean {
+    return this.isInitiator ? this.hasPeerChallenge : this.isPeerProved;
+  }
+
+  private get isPeerProved(): boolean {
     // Compare hashes of the digests, so that the timing of the comparison reveals nothing.
-    const hashOf = (digest: string): string => secrets.hash.sha256Hex(digest);
+    const hashOf = (digest: string): string => this.secrets.hash.sha256Hex(digest);
     const expected = this.digestsOf(!this.isInitiator).map(hashOf);
-    return peerDigests.some((digest) => expected.includes(hashOf(digest))) ? 'admitted' : 'refused';
+    return this.peerDigests.some((digest) => expected.includes(hashOf(digest)));
   }
 
   frame(): Buffer {
-    const digests = this.digestsOf(this.isInitiator);
+    const digests = this.sendsDigests ? this.digestsOf(this.isInitiator) : [];
     const bytes = Buffer.alloc(HEADER_BYTES);
     bytes.write(SIGNATURE, HeaderOffset.signature, 'latin1');
     bytes.writeUInt32BE(HEADER_BYTES, HeaderOffset.totalLength);

@@ -186,8 +186,9 @@ export class BusLink implements ConnectionHandler {
   private receive(bytes: Buffer, proof: LinkAuthenticator): void {
     if (isAuthFrame(bytes)) {
       const isFirst = !proof.hasPeerChallenge;
+      const sentDigests = proof.sendsDigests;
       proof.receive(bytes);
-      if (isFirst) this.connection?.write(proof.frame());
+      if (isFirst || (proof.sendsDigests && !sentDigests)) this.connection?.write(proof.frame());
       this.applyAuthResult(proof);
     } else if (this.isAuthenticated) this.handler.onMessage(this, bytes);
     else if (!proof.hasPeerChallenge) this.refuse();

@@ -100,8 +100,8 @@ test('a recorded exchange, and the digests of the acceptor itself, are no proof'
   recorded.talkTo(new End('from', ['a']));
   const [replayed, mirrored] = [new End('from', ['a']), new End('from', ['a'])];
   for (const bytes of recorded.written) replayed.link.onData(bytes);
-  mirrored.link.onData(recorded.written[0]);
-  mirrored.link.onData(mirrored.written[0]);
+  new End('to', ['a']).talkTo(mirrored);
+  mirrored.link.onData(mirrored.written.at(-1)!);
   expect([replayed.link.isOpen, mirrored.link.isOpen]).toEqual([false, false]);
 });
 
@@ -128,3 +128,13 @@ test.each([
   acceptor.link.onSecretsChanged();
   expect(acceptor.link.isOpen).toBe(stays);
 });
+
+test.each([false, true])(
+  'an acceptor sends no digest to a peer that has proved no secret (optional: %s)',
+  (areOptional) => {
+    const acceptor = new End('from', ['a'], areOptional);
+    new End('to', ['guess']).talkTo(acceptor);
+    acceptor.link.onSecretsChanged();
+    expect(Buffer.concat(acceptor.written).latin1Slice()).not.toMatch(/[0-9a-f]{64}/);
+  },
+);
