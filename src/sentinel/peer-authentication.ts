@@ -2,23 +2,28 @@
  * Sends the sentinels' password only to an address whose owner has shown that it has the password already. Anybody who may publish can name
  * an address in a hello, and the servers' lists of clients prove no port.
  *
- * A Vedette sentinel responds to a challenge with digests that cover its id and the address that it announces, so a relay gains nothing. If
- * sentinels need no password, its proof of the servers' password verifies it.
+ * A Vedette sentinel responds to a challenge with a proof from which nobody can guess the password (password-proof.ts). The proof covers its
+ * id and the address that it announces, so a relay gains nothing. The servers' password has no part in it.
  *
  * Redis's sentinels respond to no challenge. But they log in at every sentinel that they hear of, and send their hello on that connection.
  */
+import { ReplyError } from '../client/reply.js';
 import { DEFAULT_USER } from '../engine/server/acl/acl.js';
 import type { User } from '../engine/server/acl/user.js';
 import { NO_DISCLOSURE } from './configuration/persistent-state.js';
 import type { InstanceAddress } from './instances/address.js';
 import type { InstanceLink } from './instances/instance-link.js';
 import type { Peer } from './instances/peer.js';
+import { blindPassword, createProof, isProofOf, type BlindedPassword, type Claim } from './password-proof.js';
 import type { Sentinel } from './sentinel.js';
+import { Version7Challenger } from './version-7.js';
+import type { NodeId } from '../failover/node-ids.js';
 
 const NONCE_LENGTH = 32;
-/** The limit of passwords in one proof. Each one costs a key derivation. */
-const MAX_PASSWORDS = 5;
-const KEY_SALT = 'vedette sentinel challenge';
+const CHALLENGE_GAP_MS = 1000;
+/** Proofs are limited because each takes milliseconds, and the challenger has not logged in. A real sentinel repeats its challenge. */
+const MAX_PROOFS_PER_WINDOW = 10;
+const PROOF_WINDOW_MS = 1000;
 
 export type PeerLoginContext = Pick<
   Sentinel,
@@ -29,17 +34,22 @@ export type PeerLoginContext = Pick<
   | 'masters'
   | 'mistakes'
   | 'myId'
+  | 'nowMs'
   | 'options'
   | 'platform'
   | 'store'
 >;
 
-export interface Challenge {
-  readonly masterName: string;
-  readonly user: string;
-  readonly host: string;
-  readonly port: number;
-  readonly nonce: string;
+export interface Challenge extends Claim {
+  readonly challengerId: NodeId;
+  readonly blinded: string;
+}
+
+/** The last challenge on a connection. The peers of all masters share it. */
+interface SentChallenge {
+  readonly sentMs: number;
+  /** The host at which the peer has proved the password; null without a proof. */
+  provedHost: string | null;
 }
 
 export class PeerAuthentication {
@@ -48,8 +58,11 @@ export class PeerAuthentication {
    * sentinel that has exited.
    */
   readonly #proved = new WeakSet<InstanceLink>();
-  /** The derived keys, by the SHA-256 of the password. */
-  readonly #keys = new Map<string, string>();
+  readonly #challenges = new WeakMap<InstanceLink, SentChallenge>();
+  readonly #version7 = new Version7Challenger();
+  /** One blinding serves all challenges, because it is expensive, and the nonce already makes each proof unique. */
+  #blinded: BlindedPassword | null = null;
+  #window = { startMs: -Infinity, proofCount: 0 };
 
   constructor(private readonly sentinel: PeerLoginContext) {}
 
@@ -73,6 +86,7 @@ export class PeerAuthentication {
 
   onDisconnected(link: InstanceLink): void {
     this.#proved.delete(link);
+    this.#challenges.delete(link);
   }
 
   isUnlisted(peer: Peer): boolean {
@@ -95,41 +109,57 @@ export class PeerAuthentication {
    * @param claimed the address of its hello, which may be another name for the same machine
    */
   challenge(peer: Peer, claimed: InstanceAddress): void {
-    const { link, runId, master } = peer;
-    const isVerifiable = peer.isDoubtful && master.settings.authPass !== '';
-    if (!(isVerifiable || this.#needsProof(peer)) || link.isOverloaded) return;
-    const { random, hash } = this.sentinel.platform;
-    const { host, port } = claimed;
-    const challenge = {
-      masterName: master.name,
-      user: this.#user,
-      host,
-      port,
-      nonce: random.hex(NONCE_LENGTH),
-    };
-    const args = ['PROVE', master.name, challenge.user, host, String(port), challenge.nonce];
-    peer.send('SENTINEL', args, NO_DISCLOSURE, (reply) => {
-      if (!Array.isArray(reply) || peer.link !== link || !this.sentinel.isWatched(peer)) return;
-      const proves = (password: string): boolean =>
-        password !== '' && reply.includes(this.#digestOf(hash.sha256Hex(password), runId, challenge));
-      if (proves(this.#password)) this.accept(peer, claimed, true);
-      else if (!this.isProtected && proves(master.settings.authPass)) this.#verify(peer, claimed);
+    const { link } = peer;
+    if (!this.#needsProof(peer) || !link.isUp || link.isOverloaded) return;
+    const last = this.#challenges.get(link);
+    if (last?.provedHost === claimed.host) return this.accept(peer, claimed, true);
+    const nowMs = this.sentinel.nowMs();
+    if (last !== undefined && nowMs - last.sentMs < CHALLENGE_GAP_MS) return;
+    const sent: SentChallenge = { sentMs: nowMs, provedHost: null };
+    this.#challenges.set(link, sent);
+    this.#sendChallenge(peer, claimed, () => {
+      if (peer.link !== link || !this.sentinel.isWatched(peer)) return;
+      sent.provedHost = claimed.host;
+      this.accept(peer, claimed, true);
     });
   }
 
-  /** The reply to another sentinel's challenge; null if it is about an address that this sentinel does not announce. */
-  respondToChallenge(challenge: Challenge): string[] | null {
+  #sendChallenge(peer: Peer, { host, port }: InstanceAddress, onProved: () => void): void {
+    const { myId, platform } = this.sentinel;
+    const { hash, random } = platform;
+    const passwordHash = hash.sha256Hex(this.#password);
+    if (this.#blinded?.password !== passwordHash) this.#blinded = blindPassword(random, passwordHash);
+    const password = this.#blinded;
+    const claim = { user: this.#user, host, port, nonce: random.hex(NONCE_LENGTH) };
+    const args = ['CHALLENGE', myId, claim.user, host, String(port), claim.nonce, password.blinded];
+    peer.send('SENTINEL', args, NO_DISCLOSURE, (reply) => {
+      if (Array.isArray(reply) && isProofOf(hash, password, reply, subjectOf(peer.runId, claim))) onProved();
+      else if (reply instanceof ReplyError && reply.message.includes('unknown subcommand'))
+        this.#version7.challenge(hash, peer, claim, passwordHash, onProved);
+    });
+  }
+
+  /** The proof for another sentinel's challenge, or the error reply. */
+  respondToChallenge(challenge: Challenge): string[] | { readonly refusal: string } {
     const { acl, announcedPort, masters, mistakes, myId, options, platform } = this.sentinel;
+    if (!masters.values().some(({ peers }) => peers.has(challenge.challengerId)))
+      return { refusal: 'ERR This sentinel knows no sentinel with that id' };
+    if (this.#password === '') return { refusal: 'ERR This sentinel has no password' };
     const isLocalHost = challenge.host === options.announceIp || mistakes.hasAnnounced(challenge.host);
-    if (!isLocalHost || challenge.port !== announcedPort) return null;
-    const localHashes = [this.#password, masters.get(challenge.masterName)?.settings.authPass ?? '']
-      .filter((password) => password !== '')
-      .map((password) => platform.hash.sha256Hex(password));
+    if (!isLocalHost || challenge.port !== announcedPort)
+      return { refusal: 'ERR This sentinel does not announce that address' };
+    if (!this.#admitsProof()) return { refusal: 'TRYAGAIN Too many challenges' };
     const user = acl.find(challenge.user);
     const accepted = user !== undefined && this.isPeerUser(user) ? user.passwords : [];
-    return [...new Set([...localHashes, ...accepted])]
-      .slice(0, MAX_PASSWORDS)
-      .map((passwordHash) => this.#digestOf(passwordHash, myId, challenge));
+    const passwordHashes = [...new Set([platform.hash.sha256Hex(this.#password), ...accepted])];
+    const proof = createProof(platform, challenge.blinded, passwordHashes, subjectOf(myId, challenge));
+    return proof ?? { refusal: 'ERR Invalid blinded password' };
+  }
+
+  #admitsProof(): boolean {
+    const nowMs = this.sentinel.nowMs();
+    if (nowMs - this.#window.startMs >= PROOF_WINDOW_MS) this.#window = { startMs: nowMs, proofCount: 0 };
+    return ++this.#window.proofCount <= MAX_PROOFS_PER_WINDOW;
   }
 
   /**
@@ -154,12 +184,8 @@ export class PeerAuthentication {
   #needsProof({ link, isDoubtful }: Peer): boolean {
     return this.#password !== '' && (isDoubtful || !this.isProved(link));
   }
+}
 
-  /** Anybody can request a digest. The key is expensive to derive, so that guessing the password is no faster than with AUTH. */
-  #digestOf(passwordHash: string, id: string, { masterName, user, host, port, nonce }: Challenge): string {
-    const { hash } = this.sentinel.platform;
-    const key = this.#keys.get(passwordHash) ?? hash.scryptHex(passwordHash, KEY_SALT);
-    this.#keys.set(passwordHash, key);
-    return hash.sha256Hex(JSON.stringify([id, masterName, user, host, port, nonce, key]));
-  }
+function subjectOf(responderId: NodeId, { user, host, port, nonce }: Claim): string {
+  return JSON.stringify([responderId, user, host, port, nonce]);
 }

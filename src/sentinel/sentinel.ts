@@ -324,6 +324,9 @@ export class Sentinel implements InstanceWatcher {
   pinged(instance: WatchedInstance, response: PingResponse): void {
     if (response.kind === 'unacceptable') this.#logPingProblem(instance, response.text);
     else instance.pingError = '';
+    // While the servers are down, no hello arrives that would repeat a refused challenge.
+    if (response.kind === 'unacceptable' && instance.role === 'sentinel')
+      this.peerLogins.challenge(instance, instance.address);
     if (response.kind === 'pong' && instance.role === 'master') instance.rebootedSinceMs = null;
     // The next PING waits for its alarm. If late replies caused PINGs immediately, a busy turn would never end.
     if (instance.suspected) this.checkNow(instance);

@@ -10,7 +10,7 @@ import { failoverSubcommands } from './failover.js';
 import { flushSubcommands, globalSettingsSubcommands } from './global-settings.js';
 import { inspectionSubcommands } from './inspection.js';
 import { monitoringSubcommands } from './monitoring.js';
-import { proveSubcommand } from './auth-challenge.js';
+import { challengeSubcommand } from './auth-challenge.js';
 
 export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
   const subcommands = [
@@ -20,7 +20,7 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
     ...flushSubcommands(sentinel),
     ...failoverSubcommands(sentinel),
     ...debuggingSubcommands(sentinel),
-    proveSubcommand(sentinel),
+    challengeSubcommand(sentinel),
   ];
   return sentinelCommandTable(
     subcommands,

@@ -1,5 +1,8 @@
 /** Sentinels that have the servers' password as their own, and an application that may publish hellos. */
 import { describe, expect, test } from 'vitest';
+import { ReplyError } from '../../../src/client/reply.js';
+import { toNodeId } from '../../../src/failover/node-ids.js';
+import { blindPassword, isProofOf } from '../../../src/sentinel/password-proof.js';
 import { bulk, ScriptedInstance } from '../../support/scripted-instance.js';
 import { MASTER_NAME, SENTINEL_PORT, SentinelWorld, SERVER_PORT } from '../../support/sentinel-world.js';
 
@@ -12,7 +15,11 @@ const FORGED_ID = 'f'.repeat(40);
 class Deployment extends SentinelWorld {
   readonly stranger = new ScriptedInstance(this.virtualWorld, 'stranger', SENTINEL_PORT, () => '-NOAUTH\r\n');
 
-  constructor(sentinelRights: string, ownLines = (_name: string): string[] => []) {
+  constructor(
+    sentinelRights: string,
+    ownLines = (_name: string): string[] => [],
+    private readonly password = SECRET,
+  ) {
     super();
     for (const [name, master] of [
       ['server-1', null],
@@ -24,7 +31,7 @@ class Deployment extends SentinelWorld {
       `sentinel auth-pass ${MASTER_NAME} ${SECRET}`,
     ];
     for (const name of SENTINELS)
-      this.startSentinel(name, { lines: [...lines, `requirepass ${SECRET}`, ...ownLines(name)] });
+      this.startSentinel(name, { lines: [...lines, `requirepass ${password}`, ...ownLines(name)] });
     this.until(() => SENTINELS.every((name) => this.listedAt(name).length === 2));
   }
 
@@ -39,9 +46,25 @@ class Deployment extends SentinelWorld {
     }
   }
 
+  /** Challenges the first sentinel without a login, under the id of the second. */
+  challenge(blinded: string): unknown {
+    const claim = ['default', this.address('sentinel-1'), String(SENTINEL_PORT), 'nonce'];
+    return this.call(
+      'sentinel-1',
+      'SENTINEL',
+      'CHALLENGE',
+      this.sentinel('sentinel-2').myId,
+      ...claim,
+      blinded,
+    );
+  }
+
   /** The machines of the sentinels that clients are told of. */
   listedAt(name: string): string[] {
-    const reply = this.callInOrder(name, [LOGIN, ['SENTINEL', 'SENTINELS', MASTER_NAME]]) as string[][];
+    const reply = this.callInOrder(name, [
+      ['AUTH', this.password],
+      ['SENTINEL', 'SENTINELS', MASTER_NAME],
+    ]) as string[][];
     const hosts = reply.map((fields) => fields[fields.indexOf('ip') + 1]);
     return hosts.map((host) => (host === this.stranger.host ? 'stranger' : this.nameOf(host))).sort();
   }
@@ -81,16 +104,18 @@ test('a stranger gains nothing by passing the challenge on to a real sentinel', 
   const group = new Deployment('+@all -client|list');
   const realId = group.sentinel('sentinel-2').myId;
   const { peerLogins } = group.sentinel('sentinel-2');
-  group.stranger.script = ([, subcommand, masterName, user, host, port, nonce]) => {
-    if (subcommand !== 'PROVE') return '-NOAUTH\r\n';
-    const challenge = { masterName, user, host, port: Number(port), nonce };
-    expect(peerLogins.respondToChallenge(challenge)).toBeNull();
-    const digests = peerLogins.respondToChallenge({ ...challenge, host: group.address('sentinel-2') })!;
-    return `*${digests.length}\r\n${digests.map(bulk).join('')}`;
+  group.stranger.script = ([, subcommand, id, user, host, port, nonce, blinded]) => {
+    if (subcommand !== 'CHALLENGE') return '-NOAUTH\r\n';
+    const challenge = { challengerId: toNodeId(id), user, host, port: Number(port), nonce, blinded };
+    expect(peerLogins.respondToChallenge(challenge)).toEqual({
+      refusal: 'ERR This sentinel does not announce that address',
+    });
+    const proof = peerLogins.respondToChallenge({ ...challenge, host: group.address('sentinel-2') });
+    return Array.isArray(proof) ? `*${proof.length}\r\n${proof.map(bulk).join('')}` : `-${proof.refusal}\r\n`;
   };
   group.kill('sentinel-2');
   group.forge(realId);
-  expect(group.stranger.received.filter(({ args }) => args[1] === 'PROVE')).not.toEqual([]);
+  expect(group.stranger.received.filter(({ args }) => args[1] === 'CHALLENGE')).not.toEqual([]);
   expect(group.stranger.commands('AUTH')).toEqual([]);
 });
 
@@ -137,4 +162,50 @@ test('each sentinel may have its own user, if all accept it', () => {
   ]);
   group.advance(5000);
   expect(group.callInOrder('sentinel-1', [LOGIN, ['SENTINEL', 'CKQUORUM', MASTER_NAME]])).toMatch(/^OK 3/);
+});
+
+test('a client without a login gets nothing that depends on a password', () => {
+  const group = new Deployment('+@all');
+  const address = [group.address('sentinel-1'), String(SENTINEL_PORT)];
+  const { blinded } = blindPassword(group.stranger.process.random, 'guess');
+  const replies = [
+    group.callInOrder('sentinel-1', [['SENTINEL', 'PROVE', MASTER_NAME, 'default', ...address, 'nonce']]),
+    group.callInOrder('sentinel-1', [
+      ['SENTINEL', 'CHALLENGE', FORGED_ID, 'default', ...address, 'nonce', blinded],
+    ]),
+  ];
+  expect(replies).toEqual([expect.any(ReplyError), expect.any(ReplyError)]);
+});
+
+test("each proof is new, and confirms only the challenger's one guess, never the servers' password", () => {
+  const group = new Deployment('+@all', () => [], 'own-secret');
+  const { hash, random } = group.stranger.process;
+  const subject = JSON.stringify([
+    group.sentinel('sentinel-1').myId,
+    'default',
+    group.address('sentinel-1'),
+    SENTINEL_PORT,
+    'nonce',
+  ]);
+  const [right, servers] = ['own-secret', SECRET].map((each) => blindPassword(random, hash.sha256Hex(each)));
+  group.advance(1000);
+  const [first, second, other] = [right, right, servers].map(
+    ({ blinded }) => group.challenge(blinded) as string[],
+  );
+  expect(first.filter((part) => second.includes(part))).toEqual([]);
+  expect(isProofOf(hash, right, first, subject)).toBe(true);
+  expect(isProofOf(hash, servers, other, subject)).toBe(false);
+  expect(isProofOf(hash, { ...servers, password: right.password }, other, subject)).toBe(false);
+});
+
+test('an invalid point and a flood of challenges get errors', () => {
+  const group = new Deployment('+@all');
+  group.advance(1000);
+  for (const point of ['', 'x'.repeat(64), '0'.repeat(64), 'f'.repeat(64)])
+    expect(group.challenge(point)).toMatchObject({ message: 'ERR Invalid blinded password' });
+  const { blinded } = blindPassword(group.stranger.process.random, 'guess');
+  const replies = Array.from({ length: 7 }, () => group.challenge(blinded));
+  expect(replies.at(-1)).toMatchObject({ message: 'TRYAGAIN Too many challenges' });
+  group.advance(1000);
+  expect(group.challenge(blinded)).toHaveLength(2);
 });
