@@ -5,7 +5,13 @@
  * link to an instance, or a {@link ClientConnection}). Invalid bytes from the peer never throw: they close the link
  * with a {@link ClientError}.
  */
-import type { Address, Connection, ConnectionHandler, Network } from '../base/platform/platform.js';
+import type {
+  Address,
+  Connection,
+  ConnectionHandler,
+  Network,
+  ConnectOptions,
+} from '../base/platform/platform.js';
 import { encodeCommand } from '../base/resp/command-writer.js';
 import { ClientError } from './errors.js';
 import { ReplyParser } from './reply-parser.js';
@@ -27,11 +33,7 @@ export interface CommandLinkOwner {
   readonly handlePush?: (reply: Reply) => boolean;
 }
 
-export interface CommandLinkOptions {
-  readonly sourceAddress?: string;
-  /** See `ConnectOptions`. */
-  readonly writesDirectly?: boolean;
-}
+export type CommandLinkOptions = Omit<ConnectOptions, 'sourcePort' | 'tls'>;
 
 export type ReplyCallback = (reply: Reply) => void;
 

@@ -2,6 +2,8 @@
 import type { Disk, Platform } from '../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../base/platform/system-errors.js';
 import {
+  nameListError,
+  splitNames,
   TlsError,
   type TlsClientSettings,
   type TlsIdentity,
@@ -20,6 +22,12 @@ export interface TlsFiles {
   readonly serverName?: string;
   /** Accept every certificate. */
   readonly isUnchecked?: boolean;
+  /** Accept a certificate from a trusted CA whatever its names are. */
+  readonly acceptsAnyName?: boolean;
+  /** The names of which a certificate needs one, separated by spaces. */
+  readonly expectedNames?: string;
+  /** The certificate is that of a member or sidecar, which its peers may share. */
+  readonly isServerCertificate?: boolean;
   readonly ciphers?: string;
   readonly cipherSuites?: string;
 }
@@ -51,7 +59,7 @@ const NO_LOG: ChangeLog = { notice: () => undefined, warning: () => undefined };
 export function tlsAdvice(prefix = '--'): TlsAdvice {
   return {
     'unknown authority': `Pass the CA certificate with ${prefix}cacert`,
-    'other name': `Pass one of its names with ${prefix}sni, or its CA with ${prefix}cacert`,
+    'other name': `Connect to one of its names, or pass one with ${prefix}tls-expected-peer-name`,
     expired: 'Renew it at the server',
     'no certificate': `Give one with ${prefix}cert`,
     refused: `Check ${prefix}cert`,
@@ -76,7 +84,9 @@ export function withTlsFiles(
   const paths = [files.certificateFile, files.keyFile, files.caFile, files.caDirectory].filter(
     (path) => path !== undefined,
   );
-  const read = (): TlsClientSettings => readChecked(platform, files, keyOption);
+  // A public CA issues certificates to anybody, so there each host needs its own name.
+  const learned = hasPrivateCa(files) ? { acceptedNames: new Set<string>() } : {};
+  const read = (): TlsClientSettings => ({ ...readChecked(platform, files, keyOption), ...learned });
   const present = watchFiles(platform.disk, log, {
     paths,
     name: 'certificate',
@@ -97,26 +107,27 @@ function readChecked(platform: Platform, files: TlsFiles, keyOption: string): Tl
   const settings = readFiles(platform, files);
   try {
     platform.tls.check(settings);
+    if (files.isServerCertificate !== true || settings.identity === undefined) return settings;
+    return { ...settings, ownNames: platform.tls.certificate(settings.identity.certificate).sharedNames };
   } catch (error) {
     if (!(error instanceof TlsError) || error.part === null) throw error;
     const option = error.part === 'private key' ? keyOption : OPTIONS[error.part];
     throw new TlsFileError(`${option}: ${error.message}`);
   }
-  return settings;
 }
 
 function readFiles(platform: Platform, files: TlsFiles): TlsClientSettings {
   const { disk } = platform;
   const { caFile, caDirectory, isUnchecked = false, serverName, ciphers, cipherSuites } = files;
-  const hasCustomCa = caFile !== undefined || caDirectory !== undefined;
   const caCertificates = [
     ...(caFile === undefined ? [] : [readFile(disk, caFile)]),
     ...(caDirectory === undefined ? [] : readDirectory(platform, caDirectory)),
-    ...(hasCustomCa || isUnchecked ? [] : systemCaCertificates(platform)),
+    ...(hasPrivateCa(files) || isUnchecked ? [] : systemCaCertificates(platform)),
   ];
   const identity = readIdentity(disk, files);
   return {
-    verification: verificationOf(hasCustomCa, isUnchecked),
+    verification: verificationOf(files),
+    ...expectedNamesOf(files),
     ...(caCertificates.length === 0 ? {} : { authorities: caCertificates }),
     ...(identity === null ? {} : { identity }),
     ...(serverName === undefined ? {} : { serverName }),
@@ -125,13 +136,30 @@ function readFiles(platform: Platform, files: TlsFiles): TlsClientSettings {
   };
 }
 
-/**
- * As with redis-cli, a certificate from the user's own CA is accepted for every host, because cluster nodes announce addresses that their
- * certificates rarely name. A public CA issues certificates to anybody, so there the name is verified.
- */
-function verificationOf(hasCustomCa: boolean, isUnchecked: boolean): TlsClientSettings['verification'] {
-  if (isUnchecked) return 'none';
-  return hasCustomCa ? 'authority' : 'authority and name';
+function hasPrivateCa({ caFile, caDirectory }: TlsFiles): boolean {
+  return caFile !== undefined || caDirectory !== undefined;
+}
+
+function verificationOf(files: TlsFiles): TlsClientSettings['verification'] {
+  if (files.isUnchecked === true) return 'none';
+  if (files.acceptsAnyName === true) return 'authority';
+  return hasPrivateCa(files) && files.serverName === undefined
+    ? 'authority and DNS name'
+    : 'authority and name';
+}
+
+function expectedNamesOf({
+  expectedNames,
+  isUnchecked,
+  acceptsAnyName,
+}: TlsFiles): Pick<TlsClientSettings, 'expectedNames'> {
+  if (expectedNames === undefined) return {};
+  const isContradicted = isUnchecked === true || acceptsAnyName === true;
+  const error = isContradicted
+    ? 'cannot be combined with --insecure or --no-verify-hostname'
+    : nameListError(expectedNames);
+  if (error !== null) throw new TlsFileError(`--tls-expected-peer-name ${error}`);
+  return { expectedNames: splitNames(expectedNames) };
 }
 
 function readIdentity(disk: Disk, { certificateFile, keyFile }: TlsFiles): TlsIdentity | null {

@@ -92,6 +92,7 @@ export class Cluster implements BusHandler {
     this.bus = new Bus({
       buffers: server.buffers,
       network: server.tls.clusterNetwork,
+      log,
       timers,
       nowMs: () => context.nowMs,
       sourceAddress: () => context.values['bind-source-addr'],

@@ -393,13 +393,18 @@ const SENTINEL: readonly Difference[] = [
     reason: 'They are extensions of Vedette.',
     subjects: named(
       "a sentinel's command",
-      'sentinel|ckfailover sentinel|forget sentinel|history sentinel|prove sentinel|ranking sentinel|standing sentinel|stand-down',
+      'sentinel|challenge sentinel|ckfailover sentinel|forget sentinel|history sentinel|ranking sentinel|standing sentinel|stand-down',
     ),
   },
   {
     oracles: ALL_ORACLES,
     reason: "Vedette's sentinels do not have them, because a sentinel has no keys.",
     subjects: named("a sentinel's command", 'client|caching client|tracking client|no-touch'),
+  },
+  {
+    oracles: ALL_ORACLES,
+    reason: 'Redis 8.12 has added it.',
+    subjects: ['SENTINEL CONFIG tls-verify-hostnames'],
   },
   {
     oracles: ['redis'],

@@ -101,7 +101,7 @@ export const PARTS = {
     'interoperability cluster-migration cluster-dialects listpack-borders',
     'sentinel-libraries script-clients log-resumption tls-renewal',
     'cluster-clients cluster-mixed sentinel-clients resp3-clients newer-files',
-    'tls-authority-directory tls-intermediate tls-migrate',
+    'tls-authority-directory tls-intermediate tls-migrate tls-names',
   ),
   // Real proxies with links that break at random bytes, blocked readers, many clients, and stock servers.
   proxies: within('integration/proxy', 'blocked-readers random-commands shared-link stock-writers two-names'),

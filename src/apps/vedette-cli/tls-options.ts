@@ -25,6 +25,10 @@ export class TlsOptions {
       this.files.isUnchecked = true;
       return 1;
     }
+    if (name === '--no-verify-hostname') {
+      this.files.acceptsAnyName = true;
+      return 1;
+    }
     const value = args[index + 1];
     if (value === undefined || !Object.hasOwn(SETTINGS, name)) return 0;
     this.files[SETTINGS[name]!] = value;
@@ -32,7 +36,10 @@ export class TlsOptions {
   }
 }
 
-const SETTINGS: Readonly<Record<string, Exclude<keyof TlsFiles, 'isUnchecked'>>> = {
+const SETTINGS: Readonly<
+  Record<string, Exclude<keyof TlsFiles, 'isUnchecked' | 'acceptsAnyName' | 'isServerCertificate'>>
+> = {
+  '--tls-expected-peer-name': 'expectedNames',
   '--sni': 'serverName',
   '--cacert': 'caFile',
   '--cacertdir': 'caDirectory',

@@ -26,7 +26,9 @@ TLS, with files in PEM format:
   --cacert <file>      CA certificates to trust (the system's); --cacertdir <dir>: a directory of them
                        VEDETTE_CLIENT_CACERT stands for --tls --cacert <file>
   --cert <file>, --key <file>  certificate and private key of this client
-  --sni <name>         server name to send (SNI)
+  --sni <name>         server name to send (SNI) and to verify
+  --tls-expected-peer-name <names>  the certificate needs one of these names instead of the host's
+  --no-verify-hostname  accept a certificate from a trusted CA for any name
   --insecure           do not verify the server's certificate
   --tls-ciphers <list>, --tls-ciphersuites <list>  ciphers up to TLS 1.2, and of TLS 1.3
 

@@ -203,11 +203,23 @@ function adminCommandOptions(flags: LoginFlags & TlsFlags): string[] {
 
 /** @param keyOption the name of the private key's option, which differs between the executables */
 function tlsOptions(
-  { tls, cacert, cacertdir, cert, certKey, sni, insecure }: TlsFlags,
+  { tls, cacert, cacertdir, cert, certKey, sni, tlsExpectedPeerName, verifyHostname, insecure }: TlsFlags,
   keyOption: string,
 ): string[] {
   if (tls !== true) return [];
-  const valued = Object.entries({ cacert, cacertdir, cert, [keyOption]: certKey, sni });
+  const valued = Object.entries({
+    cacert,
+    cacertdir,
+    cert,
+    [keyOption]: certKey,
+    sni,
+    'tls-expected-peer-name': tlsExpectedPeerName,
+  });
   const args = valued.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
-  return ['--tls', ...args, ...(insecure ? ['--insecure'] : [])];
+  return [
+    '--tls',
+    ...args,
+    ...(verifyHostname === false ? ['--no-verify-hostname'] : []),
+    ...(insecure ? ['--insecure'] : []),
+  ];
 }

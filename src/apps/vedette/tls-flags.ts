@@ -12,7 +12,12 @@ export interface TlsFlags {
   readonly cert?: string;
   readonly certKey?: string;
   readonly sni?: string;
+  readonly tlsExpectedPeerName?: string;
+  /** False with `--no-verify-hostname`. */
+  readonly verifyHostname?: boolean;
   readonly insecure?: true;
+  /** `--cert` is the certificate of a member or sidecar. */
+  readonly memberCert?: true;
   /** The prefix of the TLS options' names, if a command has two sets of them. */
   readonly tlsOptionPrefix?: string;
 }
@@ -24,7 +29,9 @@ export function addTlsOptions(command: Command): Command {
     .option('--cacertdir <directory>', 'a directory of CA certificates')
     .option('--cert <file>', 'the client certificate')
     .option('--cert-key <file>', 'its private key')
-    .option('--sni <name>', 'the server name to send (SNI)')
+    .option('--sni <name>', 'the server name to send (SNI) and to verify')
+    .option('--tls-expected-peer-name <names>', "certificates need one of these names instead of the host's")
+    .option('--no-verify-hostname', 'accept a certificate from a trusted CA for any name')
     .option('--insecure', 'do not verify server certificates');
 }
 
@@ -44,6 +51,9 @@ export function platformFor(platform: Platform, flags: TlsFlags, log?: ChangeLog
     certificateFile: flags.cert,
     keyFile: flags.certKey,
     serverName: flags.sni,
+    expectedNames: flags.tlsExpectedPeerName,
+    acceptsAnyName: flags.verifyHostname === false,
+    isServerCertificate: flags.memberCert,
     isUnchecked: flags.insecure,
   };
   return withTlsFiles(platform, files, '--cert-key', log, tlsAdvice(flags.tlsOptionPrefix));

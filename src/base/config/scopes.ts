@@ -18,6 +18,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'tls-cert-file': '--cert',
   'tls-key-file': '--cert-key',
   'tls-ca-cert-file': '--cacert',
+  'tls-expected-peer-name': '--tls-expected-peer-name',
   'tls-replication': '--cert',
   'tls-cluster': '--cert',
   bind: '--bind',

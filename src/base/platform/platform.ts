@@ -10,7 +10,7 @@
  */
 
 import type { Knobs } from './tuning-constants.js';
-import type { TlsChecks, TlsClientSettings, TlsError, TlsServerSettings } from './tls.js';
+import type { TlsChecks, TlsClientSettings, TlsError, TlsServerSettings, TlsVerification } from './tls.js';
 
 /** The clocks. During a simulated event both stand still. */
 export interface Clock {
@@ -186,6 +186,10 @@ export interface ConnectOptions {
    * Makes this a TLS connection: `onConnect` follows the handshake, and `onClose` gets a {@link TlsError} if that fails.
    */
   readonly tls?: TlsClientSettings;
+  /** The name that the address was resolved from, for TLS. Default: the host of the address. */
+  readonly hostName?: string;
+  /** Replaces the `verification` of the TLS settings. */
+  readonly tlsVerification?: TlsVerification;
 }
 
 /**

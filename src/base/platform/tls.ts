@@ -26,14 +26,41 @@ export interface TlsSettings {
   readonly ciphers?: string;
   /** The ciphers of TLS 1.3, separated by colons. */
   readonly cipherSuites?: string;
+  /** The peer's certificate needs one of these names, and no other name counts. A leading dot stands for all names in that domain. */
+  readonly expectedNames?: readonly string[];
+  /** What to do about a certificate for another name, for the end of the error. */
+  readonly nameAdvice?: string;
 }
 
-/** The settings of the side that opens a connection. */
+/**
+ * The checks of a server's certificate. `authority and DNS name` accepts any name at an IP address, because servers announce addresses that
+ * the certificates of a private CA rarely have.
+ */
+export type TlsVerification = 'authority' | 'authority and DNS name' | 'authority and name' | 'none';
+
+/** The settings of the side that opens a connection. node/tls/peer-names.ts has the rule for names. */
 export interface TlsClientSettings extends TlsSettings {
-  /** The checks of the server's certificate. Redis checks the CA but not the name. */
-  readonly verification: 'authority' | 'authority and name' | 'none';
+  readonly verification: TlsVerification;
   /** The name that is sent to the server (SNI) and that its certificate is checked against. Default: the host name. */
   readonly serverName?: string;
+  /** The names of this side's own server certificate. A peer that shares one of them is accepted at every host. */
+  readonly ownNames?: readonly string[];
+  /**
+   * Like `ownNames`, but each connection adds the names of the certificate that it has accepted. So a client that was given one name of a
+   * group accepts the group's certificate at the hosts that it then discovers.
+   */
+  readonly acceptedNames?: Set<string>;
+}
+
+/** The names in the value of `tls-expected-peer-name`. */
+export function splitNames(list: string): string[] {
+  return list.split(' ').filter((name) => name !== '');
+}
+
+/** Why a value of `tls-expected-peer-name` is invalid; null if it is valid. */
+export function nameListError(list: string): string | null {
+  if (/[^ -~]/.test(list)) return 'must be names in printable ASCII, with no other whitespace than spaces';
+  return splitNames(list).length === 0 ? 'must contain at least one name' : null;
 }
 
 /** The settings of the side that accepts connections. */
@@ -53,6 +80,8 @@ export interface CertificateDetails {
   /** `CN=localhost`; several parts are separated by commas. */
   readonly subject: string;
   readonly issuer: string;
+  /** The names by which the servers that share this certificate recognize each other. */
+  readonly sharedNames: readonly string[];
   /** Hexadecimal. */
   readonly serialNumber: string;
   readonly validFromMs: number;
@@ -85,7 +114,7 @@ export type TlsProblem =
   | 'not yet valid'
   /** The certificate was not issued by a CA that this side trusts. */
   | 'unknown authority'
-  /** The server's certificate is for another name. */
+  /** The peer's certificate is for another name. */
   | 'other name'
   /** The client sent no certificate, and the server requires one. */
   | 'no certificate'
@@ -119,4 +148,9 @@ export class TlsError extends Error {
   ) {
     super(message);
   }
+}
+
+/** Whether this side has refused the peer because its certificate is for another name. */
+export function isNameRefusal(error: unknown): error is TlsError {
+  return error instanceof TlsError && error.problem === 'other name';
 }

@@ -6,6 +6,9 @@
  */
 import type { BufferSource, SharedBuffer } from '../../base/resp/shared-buffer.js';
 import type { Connection, Network, Timer, Timers } from '../../base/platform/platform.js';
+import type { Logger } from '../../base/log/logger.js';
+import { isNameRefusal } from '../../base/platform/tls.js';
+import { bytesFromText } from '../../base/resp/ascii.js';
 import type { KnownNode } from '../view/node.js';
 import { BusLink, MessageJoiner, type BusLinkHandler } from './link.js';
 import { LinkAuthenticator, type BusSecrets } from './link-authenticator.js';
@@ -38,6 +41,7 @@ export interface BusDependencies {
   readonly buffers: BufferSource;
   readonly network: Network;
   readonly timers: Timers;
+  readonly log: Logger;
   readonly nowMs: () => number;
   readonly sourceAddress: () => string;
   /** `cluster-link-sendbuf-limit`; 0: no limit. */
@@ -53,6 +57,8 @@ export class Bus implements BusLinkHandler {
   private readonly retries = new Map<KnownNode, Timer>();
   /** Links with messages to write at the end of this turn. */
   private readonly unflushed = new Set<BusLink>();
+  /** The nodes whose refused certificate is in the log. */
+  private readonly refusedNodes = new WeakSet<KnownNode>();
   private isClosed = false;
   linksOverLimit = 0;
 
@@ -246,6 +252,13 @@ export class Bus implements BusLinkHandler {
       this.retries.delete(node);
       this.connect(node);
     };
+    if (link.isConnected) this.refusedNodes.delete(node);
+    else if (isNameRefusal(error) && !this.refusedNodes.has(node)) {
+      this.refusedNodes.add(node);
+      this.dependencies.log.warning(
+        bytesFromText(`Refused the cluster node at ${node.host}:${node.busPort}: ${error.message}`),
+      );
+    }
     handler.onLinkBroken(node, error);
     const retryMs = handler.mayRetrySlowly(node) ? SLOW_RETRY_MS : RETRY_MS;
     this.retries.set(node, timers.after(handler.quickRetryMs(node) ?? (lived ? 0 : retryMs), retry));

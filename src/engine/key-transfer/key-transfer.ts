@@ -16,6 +16,7 @@ import type { Database } from '../../data/keyspace/database.js';
 import { pushAll } from '../../base/platform/arrays.js';
 import { cannotHold } from '../persistence/snapshot/rdb-version-choice.js';
 import type { Timer } from '../../base/platform/platform.js';
+import { bytesFromText } from '../../base/resp/ascii.js';
 import type { Client } from '../server/clients/client.js';
 import { DELETED } from '../../data/keyspace/key-events.js';
 import type { AbandonedLink } from './abandoned-links.js';
@@ -158,9 +159,10 @@ export class KeyTransfer implements LinkUser {
     this.pump();
   }
 
-  onFailed({ isUnreachable }: LinkFailure): void {
+  onFailed({ isUnreachable, nameRefusal }: LinkFailure): void {
     this.context.server.beginTurn();
-    if (!this.hasRetried && !this.hasAcknowledgement && !this.isStopping) this.retry();
+    if (nameRefusal !== null) this.end(`${CONNECTING_FAILED}: ${bytesFromText(nameRefusal)}`);
+    else if (!this.hasRetried && !this.hasAcknowledgement && !this.isStopping) this.retry();
     else this.end(isUnreachable ? CONNECTING_FAILED : this.failureText());
   }
 

@@ -7,6 +7,7 @@
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { ReplyParser } from '../../client/reply-parser.js';
 import type { Connection, ConnectionHandler, Network } from '../../base/platform/platform.js';
+import { isNameRefusal } from '../../base/platform/tls.js';
 import type { Dialect } from '../../data/rdb/dialect.js';
 import { encodeCommand } from '../../base/resp/command-writer.js';
 import type { Credentials } from './migrate-arguments.js';
@@ -17,6 +18,8 @@ const CONGESTION_BYTES = 256 * 1024;
 export interface LinkFailure {
   /** The host name could not be resolved. */
   readonly isUnreachable: boolean;
+  /** Why this server has refused the name in the target's certificate; null if it has not. */
+  readonly nameRefusal: string | null;
 }
 
 export interface LinkUser {
@@ -183,7 +186,10 @@ export class TargetLink implements ConnectionHandler {
   }
 
   onClose(error: Error | null): void {
-    this.fail(this.state === 'connecting' && isResolutionError(error));
+    this.fail(
+      this.state === 'connecting' && isResolutionError(error),
+      isNameRefusal(error) ? error.message : null,
+    );
   }
 
   private sendSetupCommands(): void {
@@ -213,11 +219,11 @@ export class TargetLink implements ConnectionHandler {
     this.user?.onOutdatedCredentials(reply);
   }
 
-  private fail(isUnreachable: boolean): void {
+  private fail(isUnreachable: boolean, nameRefusal: string | null = null): void {
     if (this.state === 'closed') return;
     this.close();
     if (this.user === null) this.onIdleLoss();
-    else this.user.onFailed({ isUnreachable });
+    else this.user.onFailed({ isUnreachable, nameRefusal });
   }
 }
 

@@ -200,6 +200,7 @@ function listeningLines(settings: MemberSettings): string[] {
     `tls-cert-file ${quoted(tlsFiles.certificate)}`,
     `tls-key-file ${quoted(tlsFiles.key)}`,
     `tls-ca-cert-file ${quoted(tlsFiles.caCertificate)}`,
+    ...(tlsFiles.expectedNames === '' ? [] : [`tls-expected-peer-name ${quoted(tlsFiles.expectedNames)}`]),
     'tls-replication yes',
   ];
 }

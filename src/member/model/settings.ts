@@ -78,6 +78,8 @@ export interface MemberSettings extends AccessSettings {
     readonly certificate: string;
     readonly key: string;
     readonly caCertificate: string;
+    /** The value of `tls-expected-peer-name`. */
+    readonly expectedNames: string;
   } | null;
   readonly config: OperatorConfig;
   readonly logLevel: LogLevel;

@@ -124,6 +124,7 @@ function writeHandlers({ context, config, group, events, announcer, external }: 
   const options = {
     resolveHostnames: true,
     announceHostnames: true,
+    tlsVerifyHostnames: 'names' as const,
     announceIp: addressOf(settings.self, 'sentinel').host,
     announcePort: 0,
     sentinelUser: users.loginOf('sentinel').username,

@@ -40,6 +40,7 @@ function adviceForSetting(name: string, value: string, quorum: number | undefine
       return isWord(value, 'no') ? MANAGED_SENTINEL_ADVICE : null;
     case 'announce-ip':
     case 'announce-port':
+    case 'tls-verify-hostnames':
     case 'rename-command':
       return MANAGED_SENTINEL_ADVICE;
     default:

@@ -5,7 +5,7 @@ import { matchesGlob } from '../../base/resp/glob.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandHandler } from '../../engine/server/dispatch/command.js';
-import type { SentinelOptions } from '../configuration/configuration.js';
+import { parseHostVerification, type SentinelOptions } from '../configuration/configuration.js';
 import { okWhenSaved, subcommand, type SubcommandGroup } from './subcommand.js';
 
 const USAGE =
@@ -47,7 +47,7 @@ interface Setting {
 }
 
 type KeysOf<Type> = {
-  [Key in keyof SentinelOptions]: SentinelOptions[Key] extends Type ? Key : never;
+  [Key in keyof SentinelOptions]: Type extends SentinelOptions[Key] ? Key : never;
 }[keyof SentinelOptions];
 
 function flag(name: string, key: KeysOf<boolean>): Setting {
@@ -77,6 +77,14 @@ const LOG_LEVELS = ['debug', 'verbose', 'notice', 'warning', 'nothing'];
 const SETTINGS: readonly Setting[] = [
   flag('resolve-hostnames', 'resolveHostnames'),
   flag('announce-hostnames', 'announceHostnames'),
+  {
+    name: 'tls-verify-hostnames',
+    get: ({ options }) => options.tlsVerifyHostnames,
+    accepts: (value) => parseHostVerification(value) !== undefined,
+    set: ({ options }, value) => {
+      options.tlsVerifyHostnames = parseHostVerification(value)!;
+    },
+  },
   text('announce-ip', 'announceIp'),
   {
     name: 'announce-port',

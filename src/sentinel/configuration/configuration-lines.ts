@@ -37,6 +37,11 @@ function globalLines({ myId, currentEpoch, options }: SentinelConfiguration): Op
     flag('deny-scripts-reconfig', options.denyScriptsReconfig, defaults.denyScriptsReconfig),
     flag('resolve-hostnames', options.resolveHostnames, defaults.resolveHostnames),
     flag('announce-hostnames', options.announceHostnames, defaults.announceHostnames),
+    line(
+      'tls-verify-hostnames',
+      options.tlsVerifyHostnames,
+      options.tlsVerifyHostnames !== defaults.tlsVerifyHostnames,
+    ),
     line('current-epoch', currentEpoch, true),
     ifSet('announce-ip', options.announceIp),
     ifSet('announce-port', options.announcePort),

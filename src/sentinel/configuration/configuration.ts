@@ -18,6 +18,14 @@ import {
   type MasterSettings,
 } from './master-settings.js';
 
+/** The values of `tls-verify-hostnames`. Redis has `yes` and `no`; `names` is `yes` except for IP addresses. */
+export const HOST_VERIFICATIONS = ['yes', 'no', 'names'] as const;
+export type HostVerification = (typeof HOST_VERIFICATIONS)[number];
+
+export function parseHostVerification(value: string): HostVerification | undefined {
+  return HOST_VERIFICATIONS.find((each) => each === toLowerAscii(value));
+}
+
 /** The sentinel's global settings. An empty string or port 0 means not set. */
 export interface SentinelOptions {
   announceIp: string;
@@ -25,6 +33,7 @@ export interface SentinelOptions {
   denyScriptsReconfig: boolean;
   resolveHostnames: boolean;
   announceHostnames: boolean;
+  tlsVerifyHostnames: HostVerification;
   sentinelUser: string;
   sentinelPass: string;
 }
@@ -63,6 +72,7 @@ export function defaultOptions(): SentinelOptions {
     denyScriptsReconfig: true,
     resolveHostnames: false,
     announceHostnames: false,
+    tlsVerifyHostnames: 'names',
     sentinelUser: '',
     sentinelPass: '',
   };
@@ -125,6 +135,7 @@ const GLOBAL = [
   'myid',
   'resolve-hostnames',
   'announce-hostnames',
+  'tls-verify-hostnames',
 ];
 
 class Reader implements SentinelConfiguration {
@@ -155,6 +166,13 @@ class Reader implements SentinelConfiguration {
       case 'announce-hostnames':
         this.options.announceHostnames = readYesOrNo(value, 'announce-hostnames option');
         return;
+      case 'tls-verify-hostnames': {
+        const verification = parseHostVerification(value);
+        if (verification === undefined)
+          throw new InvalidLineError('Please specify yes, no or names for the tls-verify-hostnames option.');
+        this.options.tlsVerifyHostnames = verification;
+        return;
+      }
       case 'sentinel-user':
         this.options.sentinelUser = value;
         return;

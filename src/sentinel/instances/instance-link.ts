@@ -16,6 +16,7 @@ import { FailureSuspicion } from '../../failover/failure-suspicion.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Network, Timers } from '../../base/platform/platform.js';
 import { isConnectionRefused } from '../../base/platform/system-errors.js';
+import { isNameRefusal, type TlsVerification } from '../../base/platform/tls.js';
 import { joinHostPort, type InstanceAddress } from './address.js';
 import { HelloConnection } from './hello-connection.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
@@ -66,6 +67,7 @@ export interface LinkDependencies extends NameResolution {
   readonly subscribes: boolean;
   /** Whether connections use TLS, with which each one costs the instance milliseconds. */
   readonly usesTls: () => boolean;
+  readonly tlsVerification: () => TlsVerification;
 }
 
 /** The limit of commands without a reply, for each owner. */
@@ -467,7 +469,8 @@ export class InstanceLink {
     const { port } = this.address;
     const host = this.#dependencies.hostToConnect(this.address);
     const sourceAddress = this.#dependencies.sourceAddress();
-    const options = sourceAddress === undefined ? {} : { sourceAddress };
+    const naming = { hostName: this.address.host, tlsVerification: this.#dependencies.tlsVerification() };
+    const options = sourceAddress === undefined ? naming : { ...naming, sourceAddress };
     return new CommandLink(this.#dependencies.network, { host, port }, options, owner);
   }
 
@@ -540,7 +543,9 @@ export class InstanceLink {
       this.suspicion.onDisconnect(nowMs);
       this.refusals.onConnectionLost(nowMs, isConnectionRefused(error));
     }
-    if (error !== null && !worked) this.#logFailure(`connection: ${error.message}`);
+    // A refused certificate gets a warning, because the instance would otherwise seem down for no reason.
+    const level = isNameRefusal(error) ? 'warning' : 'verbose';
+    if (error !== null && !worked) this.#logFailure(`connection: ${error.message}`, level);
     channel.sinceMs = nowMs;
     this.#planAttempt(channel);
     this.#notifyOwners();
@@ -596,10 +601,10 @@ export class InstanceLink {
     return subscribes && usesTls() ? this.#pingGapMs() : 0;
   }
 
-  #logFailure(what: string): void {
+  #logFailure(what: string, level: 'verbose' | 'warning' = 'verbose'): void {
     if (what === this.#loggedFailure) return;
     this.#loggedFailure = what;
-    this.#dependencies.log.verbose(`${joinHostPort(this.address.host, this.address.port)} ${what}`);
+    this.#dependencies.log[level](`${joinHostPort(this.address.host, this.address.port)} ${what}`);
   }
 
   #notifyOwners(): void {

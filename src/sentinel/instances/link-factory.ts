@@ -10,9 +10,24 @@ import type { Sentinel } from '../sentinel.js';
 /** How many characters of this sentinel's id are in the names of its connections. */
 const CLIENT_NAME_ID_LENGTH = 8;
 
+const VERIFICATIONS = {
+  yes: 'authority and name',
+  names: 'authority and DNS name',
+  no: 'authority',
+} as const;
+
 export type LinkContext = Pick<
   Sentinel,
-  'config' | 'log' | 'masters' | 'myId' | 'network' | 'periods' | 'platform' | 'resolver' | 'store'
+  | 'config'
+  | 'log'
+  | 'masters'
+  | 'myId'
+  | 'network'
+  | 'options'
+  | 'periods'
+  | 'platform'
+  | 'resolver'
+  | 'store'
 >;
 
 export class LinkFactory {
@@ -63,6 +78,7 @@ export class LinkFactory {
       sourceAddress: () => config.values['bind-source-addr'] || undefined,
       commandName: (name) => settings.renamedCommands.get(toLowerAscii(name)) ?? name,
       usesTls: () => config.values['tls-replication'],
+      tlsVerification: () => VERIFICATIONS[this.sentinel.options.tlsVerifyHostnames],
       masterCount: () => this.sentinel.masters.size,
       clientName: clientNameOf(myId),
     });

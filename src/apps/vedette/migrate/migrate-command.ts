@@ -113,5 +113,6 @@ function addSourceOptions(command: Command, isRequired: boolean): void {
     .option('--source-cert <file>', 'client certificate for the source')
     .option('--source-cert-key <file>', 'its private key')
     .option('--source-sni <name>', 'server name to send to the source')
+    .option('--source-tls-expected-peer-name <names>', "the source's certificates need one of these names")
     .option('--source-insecure', "do not verify the source's certificate");
 }

@@ -18,6 +18,7 @@ export interface MigrateFlags extends LoginFlags, TlsFlags {
   readonly sourceCert?: string;
   readonly sourceCertKey?: string;
   readonly sourceSni?: string;
+  readonly sourceTlsExpectedPeerName?: string;
   readonly sourceInsecure?: true;
   readonly timeout: number;
   readonly wait: number;

@@ -69,7 +69,11 @@ export function openSource(
     'VEDETTE_SOURCE_SENTINEL_PASSWORD',
   );
   const hasTlsOption =
-    (flags.sourceTls ?? flags.sourceCacert ?? flags.sourceCert ?? flags.sourceInsecure) !== undefined;
+    (flags.sourceTls ??
+      flags.sourceCacert ??
+      flags.sourceCert ??
+      flags.sourceTlsExpectedPeerName ??
+      flags.sourceInsecure) !== undefined;
   const sideFlags: SideFlags = {
     timeout: flags.timeout,
     name: flags.name,
@@ -83,6 +87,7 @@ export function openSource(
     cert: flags.sourceCert,
     certKey: flags.sourceCertKey,
     sni: flags.sourceSni,
+    tlsExpectedPeerName: flags.sourceTlsExpectedPeerName,
     insecure: flags.sourceInsecure,
     tlsOptionPrefix: '--source-',
   };

@@ -40,7 +40,7 @@ export class LocalMachine implements Machine {
     const needsCertificate = proxyOnly !== true || certKey !== undefined;
     if (usesTls && ((needsCertificate && cert === undefined) || (cacert ?? flags.tls) === undefined))
       throw new ServeError('BAD_SETTING', 'TLS needs --cert, --cert-key and --cacert');
-    const tls = { ...flags, tls: true } as const;
+    const tls = { ...flags, tls: true, memberCert: true } as const;
     this.network = usesTls ? platformFor(platform, tls, this.logOf('member')).network : platform.network;
     this.guard = new OrphanProcessReaper(platform.processes);
   }

@@ -144,13 +144,14 @@ export class MemberBackup {
       cert,
       'cert-key': certKey,
       cacert,
+      'tls-expected-peer-name': flags.tlsExpectedPeerName,
     }).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]));
     const args = [
       'backup',
       '--follow',
       '--json',
       ...options,
-      ...(cert === undefined ? [] : ['--tls']),
+      ...(cert === undefined ? [] : ['--tls', '--member-cert']),
       member.report.name,
     ];
     const environment = {

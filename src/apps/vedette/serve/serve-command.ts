@@ -181,6 +181,10 @@ function optionGroups(proxyOptions: readonly Option[]): Record<string, Option[]>
       new Option('--cert <file>', "use TLS for all connections, with this member's certificate"),
       new Option('--cert-key <file>', 'its private key'),
       new Option('--cacert <file>', "the CA that signs the members' certificates"),
+      new Option(
+        '--tls-expected-peer-name <names>',
+        "the members' certificates need one of these names instead of their hosts'",
+      ),
     ],
     'Shards and placement:': [
       new Option(

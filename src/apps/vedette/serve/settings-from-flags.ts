@@ -1,4 +1,5 @@
 /** Makes the settings of a member from its flags, and names each mistake in them. */
+import { expectedNamesError } from '../../../base/config/directives/tls.js';
 import { join } from 'node:path';
 import { MIB } from '../../../base/platform/units.js';
 import { readSecrets } from '../../vedette-cli/logins.js';
@@ -159,7 +160,9 @@ export function memberSettings(
   self: MemberName,
 ): MemberSettings {
   const { platform } = machine;
-  const { cert, certKey = cert, cacert } = flags;
+  const { cert, certKey = cert, cacert, tlsExpectedPeerName: expectedNames = '' } = flags;
+  const namesError = expectedNamesError(expectedNames);
+  if (namesError !== null) refuse(`--tls-expected-peer-name ${namesError}`);
   const absolute = (path: string): string => platform.disk.absolutePath(path);
   const { host } = addressOf(self, 'clients');
   const isHere = (other: string): boolean =>
@@ -203,7 +206,12 @@ export function memberSettings(
     tlsFiles:
       cert === undefined || certKey === undefined || cacert === undefined
         ? null
-        : { certificate: absolute(cert), key: absolute(certKey), caCertificate: absolute(cacert) },
+        : {
+            certificate: absolute(cert),
+            key: absolute(certKey),
+            caCertificate: absolute(cacert),
+            expectedNames,
+          },
     config: operatorConfig(platform, flags.config === undefined ? null : absolute(flags.config), flags),
     logLevel: flags.loglevel,
     logFormat: flags.logFormat,

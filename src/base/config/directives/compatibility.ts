@@ -77,10 +77,6 @@ const redisOnly = {
   ),
   'repl-rdb-channel': yesNo(true, hidden),
   'replica-full-sync-buffer-limit': bytes(0),
-  'tls-expected-peer-name': onlyDefault(
-    optionalText(none),
-    "this server does not check the names in its peers' certificates: remove it, and give the members a dedicated CA",
-  ),
   'vset-force-single-threaded-execution': yesNo(false, none),
 } satisfies DirectiveTable;
 

@@ -1,5 +1,7 @@
 /** Directives for TLS. */
 
+import { isNumericAddress } from '../../platform/ip-address.js';
+import { nameListError, splitNames } from '../../platform/tls.js';
 import type { DirectiveTable } from '../directive.js';
 import { INT_MAX, choice, integer, optionalText, yesNo } from '../value-types.js';
 
@@ -19,6 +21,7 @@ export const tlsDirectives = {
   'tls-dh-params-file': optionalText(file),
   'tls-ca-cert-file': optionalText(file),
   'tls-ca-cert-dir': optionalText(file),
+  'tls-expected-peer-name': optionalText({ check: expectedNamesError }),
   'tls-protocols': optionalText(),
   'tls-ciphers': optionalText(),
   'tls-ciphersuites': optionalText(),
@@ -27,3 +30,10 @@ export const tlsDirectives = {
   'tls-session-cache-size': integer({ default: 20480, min: 0, max: INT_MAX }),
   'tls-session-cache-timeout': integer({ default: 300, min: 0, max: INT_MAX }),
 } satisfies DirectiveTable;
+
+export function expectedNamesError(list: string): string | null {
+  if (list === '') return null;
+  return splitNames(list).some(isNumericAddress)
+    ? 'accepts DNS names only, and no IP address'
+    : nameListError(list);
+}

@@ -130,7 +130,8 @@ export class NodeNetwork implements Network {
     const address = localHost === null ? wanted : { ...wanted, host: localHost };
     const lookUp = new SocketDnsLookup(this.names, options.sourceAddress);
     if (options.tls !== undefined) {
-      return openTlsConnection(address, options, options.tls, handler, this.readBuffer(), lookUp);
+      const named = 'host' in wanted ? { hostName: wanted.host, ...options } : options;
+      return openTlsConnection(address, named, options.tls, handler, this.readBuffer(), lookUp);
     }
     const connection = openConnection(address, options, handler, this.readBuffer(), lookUp);
     if (this.isBackground) connection.unref();

@@ -46,6 +46,7 @@ const DIRECTIVES: readonly DirectiveName[] = [
   'tls-dh-params-file',
   'tls-ca-cert-file',
   'tls-ca-cert-dir',
+  'tls-expected-peer-name',
   'tls-protocols',
   'tls-ciphers',
   'tls-ciphersuites',

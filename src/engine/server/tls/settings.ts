@@ -6,6 +6,7 @@ import type { ConfigValues } from '../../../base/config/directives/index.js';
 import { pushAll } from '../../../base/platform/arrays.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import {
+  splitNames,
   TlsError,
   type CertificateDetails,
   type TlsChecks,
@@ -107,11 +108,9 @@ class SettingsReader {
     }
     const common = this.common(caFiles);
     const accepting = this.accepting(common);
-    const connecting = this.connecting(common, accepting.identity);
-    const acceptingNodes: TlsServerSettings =
-      accepting.clientCertificates === 'required'
-        ? accepting
-        : { ...accepting, clientCertificates: 'required' };
+    const names = this.expectedNames();
+    const connecting = this.connecting({ ...common, ...names }, accepting.identity);
+    const acceptingNodes: TlsServerSettings = { ...accepting, ...names, clientCertificates: 'required' };
     return { accepting, acceptingNodes, connecting, certificates: this.certificates, leftOut: this.leftOut };
   }
 
@@ -124,6 +123,12 @@ class SettingsReader {
       ...(values['tls-ciphers'] === '' ? {} : { ciphers: values['tls-ciphers'] }),
       ...(values['tls-ciphersuites'] === '' ? {} : { cipherSuites: values['tls-ciphersuites'] }),
     };
+  }
+
+  private expectedNames(): Pick<TlsSettings, 'expectedNames' | 'nameAdvice'> {
+    const expectedNames = splitNames(this.values['tls-expected-peer-name']);
+    const nameAdvice = 'Reissue it with that name, or list one of its names in tls-expected-peer-name';
+    return expectedNames.length === 0 ? { nameAdvice } : { expectedNames, nameAdvice };
   }
 
   private authorities(directoryFiles: readonly string[]): Buffer[] {
@@ -188,16 +193,17 @@ class SettingsReader {
     return settings;
   }
 
-  /** Redis checks the CA of another server's certificate, but not its name. */
   private connecting(common: TlsSettings, localIdentity: TlsIdentity): TlsClientSettings {
     const { values } = this;
     const certificateFile = textFromBytes(values['tls-client-cert-file']);
     const keyFile = textFromBytes(values['tls-client-key-file']);
-    if (certificateFile === '' || keyFile === '') {
-      return { ...common, identity: localIdentity, verification: 'authority' };
-    }
+    const ownNames = this.certificates.flatMap(({ use, details }) =>
+      use === 'server' ? details.sharedNames : [],
+    );
+    const verifying: TlsClientSettings = { ...common, verification: 'authority and DNS name', ownNames };
+    if (certificateFile === '' || keyFile === '') return { ...verifying, identity: localIdentity };
     const identity = this.identity('client', certificateFile, keyFile, values['tls-client-key-file-pass']);
-    const settings: TlsClientSettings = { ...common, identity, verification: 'authority' };
+    const settings: TlsClientSettings = { ...verifying, identity };
     this.check(settings, certificateFile, keyFile);
     return settings;
   }

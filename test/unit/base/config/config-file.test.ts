@@ -330,7 +330,7 @@ describe('errors in redis.conf', () => {
     const guarded = 'cluster-enabled yes\ncluster-bus-port-protected-mode yes';
     expect(errorOf(guarded).report()).toContain('no authentication without tls-cluster');
     expect(load(`${guarded}\ntls-cluster yes`).config.values['cluster-bus-port-protected-mode']).toBe(true);
-    expect(errorOf('tls-expected-peer-name a').report()).toContain('does not check the names');
+    expect(errorOf('tls-expected-peer-name 10.0.0.1').report()).toContain('DNS names only');
     expect(errorOf('preload-file rdb:/a.rdb').report()).toContain('loads only its own');
   });
 

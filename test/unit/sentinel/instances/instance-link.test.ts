@@ -45,6 +45,7 @@ function partsOf(
     credentials: () => null,
     commandName: (name) => name,
     whenOnDisk: (_discloses, send) => send(),
+    tlsVerification: () => 'authority and DNS name',
     clientName: 'sentinel',
     subscribes,
     usesTls: () => usesTls,

@@ -12,6 +12,7 @@ import { certificateError } from './errors.js';
 import type { Handshake, HandshakeThrottle } from './handshake-throttle.js';
 import type { HandshakeQueue } from './handshake-queue.js';
 import { tlsLibrary } from './lazy-tls-module.js';
+import { expectedNameError } from './peer-names.js';
 import { secureContextOf } from './secure-context.js';
 
 /**
@@ -106,7 +107,7 @@ function performHandshake(
   socket.once('secure', () => {
     throttle.remove(handshake);
     throttle.recordStep();
-    const problem = settings.clientCertificates === 'ignored' ? null : clientProblem(socket);
+    const problem = settings.clientCertificates === 'ignored' ? null : clientProblem(socket, settings);
     if (problem !== null) {
       fail(problem);
       return;
@@ -151,9 +152,12 @@ function throttleHandshake(socket: TLSSocket, throttle: HandshakeThrottle): Hand
   return handshake;
 }
 
-function clientProblem(socket: TLSSocket): TlsError | null {
+function clientProblem(socket: TLSSocket, settings: TlsServerSettings): TlsError | null {
   const error = (socket as unknown as TlsSocketInternals)._handle?.verifyError();
-  if (!error) return null;
+  if (!error) {
+    const verified = settings.expectedNames === undefined ? undefined : socket.getPeerX509Certificate();
+    return verified === undefined ? null : expectedNameError(verified, settings);
+  }
   const certificate = socket.getPeerCertificate();
   // OpenSSL itself refuses a client without a certificate if one is required.
   return Object.keys(certificate).length === 0 ? null : certificateError(error.code, certificate);

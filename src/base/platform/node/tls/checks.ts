@@ -11,6 +11,7 @@ import {
 } from '../../tls.js';
 import { reasonOf } from './errors.js';
 import { tlsLibrary } from './lazy-tls-module.js';
+import { sharedNamesOf } from './peer-names.js';
 import { readCertificates } from './pem.js';
 import { hasSecureContext, secureContextOf } from './secure-context.js';
 
@@ -54,6 +55,7 @@ function detailsOf(certificate: X509Certificate): CertificateDetails {
   return {
     subject: onOneLine(certificate.subject),
     issuer: onOneLine(certificate.issuer),
+    sharedNames: sharedNamesOf(certificate),
     serialNumber: certificate.serialNumber,
     validFromMs: Date.parse(certificate.validFrom),
     validUntilMs: Date.parse(certificate.validTo),

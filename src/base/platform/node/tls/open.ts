@@ -1,14 +1,15 @@
 /** Opens TLS connections, and checks the server's certificate. */
 import { isIP, Socket, type OnReadOpts } from 'node:net';
-import type { ConnectionOptions, DetailedPeerCertificate, PeerCertificate, TLSSocket } from 'node:tls';
+import type { ConnectionOptions, DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../../platform.js';
-import { TlsError, type TlsClientSettings } from '../../tls.js';
+import { TlsError, type TlsClientSettings, type TlsVerification } from '../../tls.js';
 import type { ReadBuffer } from '../read-buffer.js';
 import { readToTheEnd } from '../read-before-close.js';
 import type { SocketDnsLookup } from '../socket-dns-lookup.js';
 import { TlsConnection } from './connection.js';
-import { certificateError, subjectOf } from './errors.js';
+import { certificateError } from './errors.js';
 import { tlsLibrary } from './lazy-tls-module.js';
+import { serverNameError } from './peer-names.js';
 import { secureContextOf } from './secure-context.js';
 
 /** Node's types lack the options of the stream. */
@@ -29,7 +30,7 @@ export function openTlsConnection(
   lookUp: SocketDnsLookup,
 ): Connection {
   const host = 'host' in address ? address.host : '';
-  const name = settings.serverName ?? host;
+  const name = settings.serverName ?? options.hostName ?? host;
   const connection: TlsConnection = new TlsConnection(handler, readBuffer, (onread) => {
     try {
       const socketOptions: SocketOptions = {
@@ -52,7 +53,7 @@ export function openTlsConnection(
       socket.getPeerCertificate = noCertificate;
       socket.once('secureConnect', () => {
         Reflect.deleteProperty(socket, 'getPeerCertificate');
-        const problem = problemOf(socket, settings, name);
+        const problem = problemOf(socket, settings, name, options.tlsVerification ?? settings.verification);
         if (problem === null) connection.established();
         else socket.destroy(problem);
       });
@@ -69,19 +70,17 @@ function noCertificate(): DetailedPeerCertificate {
   return {} as DetailedPeerCertificate;
 }
 
-function problemOf(socket: TLSSocket, settings: TlsClientSettings, name: string): TlsError | null {
-  if (settings.verification === 'none') return null;
+function problemOf(
+  socket: TLSSocket,
+  settings: TlsClientSettings,
+  name: string,
+  verification: TlsVerification,
+): TlsError | null {
+  if (verification === 'none') return null;
   if (!socket.authorized) {
     return certificateError(String(socket.authorizationError), socket.getPeerCertificate());
   }
-  return settings.verification === 'authority' ? null : nameProblem(name, socket.getPeerCertificate());
-}
-
-function nameProblem(name: string, certificate: PeerCertificate): TlsError | null {
-  if (tlsLibrary().checkServerIdentity(name, certificate) === undefined) return null;
-  const names = certificate.subjectaltname ?? 'no names';
-  return new TlsError(
-    'other name',
-    `the certificate of ${subjectOf(certificate)} is not for ${name} but for ${names}`,
-  );
+  const certificate = socket.getPeerX509Certificate();
+  if (certificate === undefined) return new TlsError('other', 'the server sent no certificate');
+  return serverNameError(certificate, name, settings, verification);
 }

@@ -5,7 +5,15 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
 function certificate(lifetimeMs: number): Parameters<typeof validityOf>[0] {
-  return { subject: '', issuer: '', serialNumber: '', pem: '', validFromMs: 0, validUntilMs: lifetimeMs };
+  return {
+    subject: '',
+    issuer: '',
+    sharedNames: [],
+    serialNumber: '',
+    pem: '',
+    validFromMs: 0,
+    validUntilMs: lifetimeMs,
+  };
 }
 
 describe('a certificate counts as ending', () => {
