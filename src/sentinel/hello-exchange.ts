@@ -152,8 +152,10 @@ export class HelloExchange {
   }
 
   #onPeerHello(peer: Peer, hello: Hello, sender: InstanceAddress, source: HelloSource): void {
-    if (peer.isCheckDue && peer.isDoubtful && 'server' in source)
+    if (peer.isCheckDue && 'server' in source) {
+      peer.isCheckDue = false;
       this.#admit(peer.master, hello, sender, source);
+    }
     this.#seekProof(peer, sender, source);
     this.#process(peer.master, hello, peer);
   }
@@ -170,7 +172,6 @@ export class HelloExchange {
       const peer = this.#findOrAddPeer(master, hello, sender);
       if (peer !== before || (peer.isDoubtful && trust !== 'unverified') || trust === 'verified')
         this.#setTrust(peer, trust);
-      peer.isCheckDue = master.servers.every(({ suspected }) => suspected);
       this.#seekProof(peer, sender, source);
       this.#process(master, hello, peer);
     };
@@ -305,7 +306,6 @@ export class HelloExchange {
       if (other === undefined || other === peer) continue;
       other.address = peer.address;
       other.trust = 'unverified';
-      other.isCheckDue = true;
       other.useLink(peer.link);
       count++;
     }

@@ -3,7 +3,8 @@
  * an address in a hello, and the servers' lists of clients prove no port.
  *
  * A Vedette sentinel responds to a challenge with a proof from which nobody can guess the password (password-proof.ts). The proof covers its
- * id and the address that it announces, so a relay gains nothing. The servers' password has no part in it.
+ * id and the address that it announces, so a relay gains nothing. If sentinels have no password, a proof of the servers' password verifies
+ * the peer.
  *
  * Redis's sentinels respond to no challenge. But they log in at every sentinel that they hear of, and send their hello on that connection.
  */
@@ -13,6 +14,7 @@ import type { User } from '../engine/server/acl/user.js';
 import { NO_DISCLOSURE } from './configuration/persistent-state.js';
 import type { InstanceAddress } from './instances/address.js';
 import type { InstanceLink } from './instances/instance-link.js';
+import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
 import { blindPassword, createProof, isProofOf, type BlindedPassword, type Claim } from './password-proof.js';
 import type { Sentinel } from './sentinel.js';
@@ -41,15 +43,16 @@ export type PeerLoginContext = Pick<
 >;
 
 export interface Challenge extends Claim {
+  readonly masterName: string;
   readonly challengerId: NodeId;
   readonly blinded: string;
 }
 
-/** The last challenge on a connection. The peers of all masters share it. */
-interface SentChallenge {
-  readonly sentMs: number;
-  /** The host at which the peer has proved the password; null without a proof. */
-  provedHost: string | null;
+/** The challenges on a connection. The peers of all masters share them, because proofs are expensive. */
+interface Challenges {
+  lastSentMs: number;
+  /** The hosts at which the peer has proved a password, each with that password's hash. */
+  readonly proved: Set<string>;
 }
 
 export class PeerAuthentication {
@@ -58,7 +61,7 @@ export class PeerAuthentication {
    * sentinel that has exited.
    */
   readonly #proved = new WeakSet<InstanceLink>();
-  readonly #challenges = new WeakMap<InstanceLink, SentChallenge>();
+  readonly #challenges = new WeakMap<InstanceLink, Challenges>();
   readonly #version7 = new Version7Challenger();
   /** One blinding serves all challenges, because it is expensive, and the nonce already makes each proof unique. */
   #blinded: BlindedPassword | null = null;
@@ -109,29 +112,59 @@ export class PeerAuthentication {
    * @param claimed the address of its hello, which may be another name for the same machine
    */
   challenge(peer: Peer, claimed: InstanceAddress): void {
-    const { link } = peer;
-    if (!this.#needsProof(peer) || !link.isUp || link.isOverloaded) return;
-    const last = this.#challenges.get(link);
-    if (last?.provedHost === claimed.host) return this.accept(peer, claimed, true);
-    const nowMs = this.sentinel.nowMs();
-    if (last !== undefined && nowMs - last.sentMs < CHALLENGE_GAP_MS) return;
-    const sent: SentChallenge = { sentMs: nowMs, provedHost: null };
-    this.#challenges.set(link, sent);
-    this.#sendChallenge(peer, claimed, () => {
+    const { link, master } = peer;
+    const password = this.#passwordToProve(master);
+    if (
+      password === '' ||
+      !(peer.isDoubtful || this.withholdsPassword(link)) ||
+      !link.isUp ||
+      link.isOverloaded
+    )
+      return;
+    const passwordHash = this.sentinel.platform.hash.sha256Hex(password);
+    const challenges = this.#challenges.getOrInsertComputed(link, () => ({
+      lastSentMs: -Infinity,
+      proved: new Set(),
+    }));
+    const key = `${claimed.host} ${passwordHash}`;
+    const onProved = (): void => {
       if (peer.link !== link || !this.sentinel.isWatched(peer)) return;
-      sent.provedHost = claimed.host;
+      challenges.proved.add(key);
+      this.#verify(peer, claimed);
       this.accept(peer, claimed, true);
-    });
+    };
+    if (challenges.proved.has(key)) return onProved();
+    const nowMs = this.sentinel.nowMs();
+    if (nowMs - challenges.lastSentMs < CHALLENGE_GAP_MS) return;
+    challenges.lastSentMs = nowMs;
+    this.#sendChallenge(peer, claimed, passwordHash, onProved);
   }
 
-  #sendChallenge(peer: Peer, { host, port }: InstanceAddress, onProved: () => void): void {
+  #passwordToProve(master: MonitoredMaster): string {
+    return this.#password || master.settings.authPass;
+  }
+
+  #sendChallenge(
+    peer: Peer,
+    { host, port }: InstanceAddress,
+    passwordHash: string,
+    onProved: () => void,
+  ): void {
     const { myId, platform } = this.sentinel;
     const { hash, random } = platform;
-    const passwordHash = hash.sha256Hex(this.#password);
     if (this.#blinded?.password !== passwordHash) this.#blinded = blindPassword(random, passwordHash);
     const password = this.#blinded;
     const claim = { user: this.#user, host, port, nonce: random.hex(NONCE_LENGTH) };
-    const args = ['CHALLENGE', myId, claim.user, host, String(port), claim.nonce, password.blinded];
+    const args = [
+      'CHALLENGE',
+      peer.master.name,
+      myId,
+      claim.user,
+      host,
+      String(port),
+      claim.nonce,
+      password.blinded,
+    ];
     peer.send('SENTINEL', args, NO_DISCLOSURE, (reply) => {
       if (Array.isArray(reply) && isProofOf(hash, password, reply, subjectOf(peer.runId, claim))) onProved();
       else if (reply instanceof ReplyError && reply.message.includes('unknown subcommand'))
@@ -142,16 +175,18 @@ export class PeerAuthentication {
   /** The proof for another sentinel's challenge, or the error reply. */
   respondToChallenge(challenge: Challenge): string[] | { readonly refusal: string } {
     const { acl, announcedPort, masters, mistakes, myId, options, platform } = this.sentinel;
-    if (!masters.values().some(({ peers }) => peers.has(challenge.challengerId)))
-      return { refusal: 'ERR This sentinel knows no sentinel with that id' };
-    if (this.#password === '') return { refusal: 'ERR This sentinel has no password' };
+    const master = masters.get(challenge.masterName);
+    if (master?.peers.has(challenge.challengerId) !== true)
+      return { refusal: 'ERR This sentinel knows no such peer' };
+    const password = this.#passwordToProve(master);
+    if (password === '') return { refusal: 'ERR This sentinel has no password' };
     const isLocalHost = challenge.host === options.announceIp || mistakes.hasAnnounced(challenge.host);
     if (!isLocalHost || challenge.port !== announcedPort)
       return { refusal: 'ERR This sentinel does not announce that address' };
     if (!this.#admitsProof()) return { refusal: 'TRYAGAIN Too many challenges' };
     const user = acl.find(challenge.user);
     const accepted = user !== undefined && this.isPeerUser(user) ? user.passwords : [];
-    const passwordHashes = [...new Set([platform.hash.sha256Hex(this.#password), ...accepted])];
+    const passwordHashes = [...new Set([platform.hash.sha256Hex(password), ...accepted])];
     const proof = createProof(platform, challenge.blinded, passwordHashes, subjectOf(myId, challenge));
     return proof ?? { refusal: 'ERR Invalid blinded password' };
   }

@@ -247,12 +247,14 @@ test(
     onTestFinished(() => members.close());
     members.environment = { VEDETTE_PASSWORD: PASSWORD };
     members.nameOf = (number) => `localhost:${members.port + number - 1}`;
-    for (const number of [1, 2])
-      members.start(number, [1, 2], ...memberFlags(), '--backup', `file://${path('backups')}`);
+    for (const number of [1, 2]) members.start(number, [1, 2], ...memberFlags(), '--backup', path('backups'));
     const verify = () => outputOf('vedette', 'verify', `127.0.0.1:${members.port}`);
-    await expect.poll(verify, { timeout: 90_000, interval: 2000 }).toMatch(/^CONSISTENT/);
-    const backups = () => outputOf('vedette', 'backups', `file://${path('backups')}`);
+    const logs = () => [...members.members.values()].map(({ log }) => log).join();
+    await expect
+      .poll(async () => (await verify()) + logs(), { timeout: 45_000, interval: 2000 })
+      .toMatch(/^CONSISTENT/);
+    const backups = () => outputOf('vedette', 'backups', path('backups'));
     await expect.poll(backups, { ...PATIENTLY, interval: 2000 }).toMatch(/\d\d:\d\d/);
-    expect([...members.members.values()].map(({ log }) => log).join()).not.toContain('is not for');
+    expect(logs()).not.toContain('is not for');
   },
 );

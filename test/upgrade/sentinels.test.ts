@@ -1,4 +1,5 @@
 /** Sentinels with a password, of this checkout, of the last release and of Redis, in one group. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { builtRelease } from '../support/builds.ts';
@@ -19,16 +20,15 @@ test.each([
   for (const kind of kinds) {
     const address = { host: '127.0.0.1', port: await servers.freePort() };
     const directory = join(servers.directory, String(address.port));
+    const file = `${directory}.conf`;
     const configuration = [
       `port ${address.port}`,
       'bind 127.0.0.1',
       `requirepass ${PASSWORD}`,
       `sentinel monitor group 127.0.0.1 ${master.address.port} 2`,
     ];
-    const program =
-      kind === 'released'
-        ? { command: [process.execPath, released, join(directory, 'member.conf')] as const }
-        : {};
+    writeFileSync(file, configuration.join('\n'));
+    const program = kind === 'released' ? { command: [process.execPath, released, file] as const } : {};
     const options = {
       role: 'sentinel',
       address,

@@ -1,6 +1,7 @@
 /** Detects whether an address that was given instead of a member's belongs to a sentinel, a server or a cluster node. */
 import { codeOf } from '../../base/platform/system-errors.js';
 import { isError } from '../../base/platform/is-error.js';
+import { isNameRefusal } from '../../base/platform/tls.js';
 import type { HostAndPort } from '../../client/address.js';
 import { ClientConnection, replyOrError, type ClientPlatform } from '../../client/connection.js';
 import type { Credentials } from '../../client/credentials.js';
@@ -62,7 +63,7 @@ export async function serverKind(
   const reply = first instanceof ReplyError && first.code === 'ERR' ? await request() : first;
   connection.close();
   if (isError(reply)) {
-    if (REFUSAL.test(reasonOf(reply))) return 'refusing';
+    if (REFUSAL.test(reasonOf(reply)) || isNameRefusal(reply)) return 'refusing';
     return CLOSED_BY_SERVER.includes(codeOf(reply)) ? 'closing' : null;
   }
   const info = infoFields(reply);

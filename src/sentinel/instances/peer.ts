@@ -14,7 +14,7 @@ import type { MonitoredMaster } from './master.js';
 export type Protocol = Elector['protocol'];
 
 /**
- * `verified`: the sentinel has proved the sentinels' password (peer-authentication.ts), or if sentinels need none, a server has shown its connection
+ * `verified`: the sentinel has proved a password (peer-authentication.ts), or if sentinels need none, a server has shown its connection
  * (hello-sender-checks.ts). `unverified`: that evidence is missing. `assumed`: it is
  * from the configuration file, or from a time without `auth-pass`. `probation`: a server has shown the connection, but from another
  * address, as behind a NAT. If the id is stolen, its owner's hellos contradict the address soon; otherwise the sentinel becomes verified.
@@ -28,7 +28,7 @@ export class Peer extends Instance {
 
   protocol: Protocol = 'unknown';
   trust: PeerTrust = 'assumed';
-  /** No server has responded about the peer since it appeared or moved, or since this sentinel restarted. */
+  /** The peer was unverified before this sentinel restarted, and the servers have not been queried about it since. */
   isCheckDue = false;
   /** Since when no hello has named another address for the peer's id. */
   undisputedSinceMs: number;

@@ -351,18 +351,3 @@ test("a false sentinel does not get the servers' password while all servers are 
   expect(group.peersOf('sentinel-1')).toHaveLength(3);
   expect(falseMaster.received).toEqual([]);
 });
-
-test('a sentinel that appeared while all servers stalled is verified when they respond again', () => {
-  const group = new Deployment(RIGHTS['may list clients']);
-  const { myId } = group.sentinel('sentinel-2');
-  const trust = () => group.sentinel('sentinel-1').masters.get(MASTER_NAME)!.peers.get(myId)?.trust;
-  for (const name of ['server-1', 'server-2']) group.pause(name);
-  group.kill('sentinel-2');
-  group.call('sentinel-1', 'SENTINEL', 'RESET', MASTER_NAME);
-  group.advance(30_000);
-  group.restart('sentinel-2');
-  group.until(() => trust() === 'unverified');
-  for (const name of ['server-1', 'server-2']) group.resume(name);
-  group.until(() => trust() === 'verified');
-  expect(trust()).toBe('verified');
-});

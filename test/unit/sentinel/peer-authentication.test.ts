@@ -53,6 +53,7 @@ class Deployment extends SentinelWorld {
       'sentinel-1',
       'SENTINEL',
       'CHALLENGE',
+      MASTER_NAME,
       this.sentinel('sentinel-2').myId,
       ...claim,
       blinded,
@@ -104,9 +105,17 @@ test('a stranger gains nothing by passing the challenge on to a real sentinel', 
   const group = new Deployment('+@all -client|list');
   const realId = group.sentinel('sentinel-2').myId;
   const { peerLogins } = group.sentinel('sentinel-2');
-  group.stranger.script = ([, subcommand, id, user, host, port, nonce, blinded]) => {
+  group.stranger.script = ([, subcommand, masterName, id, user, host, port, nonce, blinded]) => {
     if (subcommand !== 'CHALLENGE') return '-NOAUTH\r\n';
-    const challenge = { challengerId: toNodeId(id), user, host, port: Number(port), nonce, blinded };
+    const challenge = {
+      masterName,
+      challengerId: toNodeId(id),
+      user,
+      host,
+      port: Number(port),
+      nonce,
+      blinded,
+    };
     expect(peerLogins.respondToChallenge(challenge)).toEqual({
       refusal: 'ERR This sentinel does not announce that address',
     });
@@ -171,7 +180,7 @@ test('a client without a login gets nothing that depends on a password', () => {
   const replies = [
     group.callInOrder('sentinel-1', [['SENTINEL', 'PROVE', MASTER_NAME, 'default', ...address, 'nonce']]),
     group.callInOrder('sentinel-1', [
-      ['SENTINEL', 'CHALLENGE', FORGED_ID, 'default', ...address, 'nonce', blinded],
+      ['SENTINEL', 'CHALLENGE', MASTER_NAME, FORGED_ID, 'default', ...address, 'nonce', blinded],
     ]),
   ];
   expect(replies).toEqual([expect.any(ReplyError), expect.any(ReplyError)]);
