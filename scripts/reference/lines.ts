@@ -75,6 +75,8 @@ export const LINES = {
       '[resynchronize partially](persistence.md#after-a-restart) after loading the AOF',
     'cluster-down-when-refused': '[replace a dead master immediately](failover.md#a-dead-master)',
     'cluster-election-delay': '`fast`: [elect without a delay](failover.md#elect-without-a-delay)',
+    'tls-expected-peer-name':
+      'as in Redis 8.12: other servers need [one of these names](security.md#names) in their certificates',
     'cluster-bus-secrets':
       'comma-separated random secrets; the bus admits only nodes that [prove one of them](security.md#the-cluster-bus)',
     'cluster-bus-secrets-optional':

@@ -50,7 +50,8 @@ export interface Challenge extends Claim {
 
 /** The challenges on a connection. The peers of all masters share them, because proofs are expensive. */
 interface Challenges {
-  lastSentMs: number;
+  /** By the claimed host, so that challenges about a saved address do not hold back those about the name that the peer announces. */
+  readonly lastSentMs: Map<string, number>;
   /** The hosts at which the peer has proved a password, each with that password's hash. */
   readonly proved: Set<string>;
 }
@@ -114,16 +115,11 @@ export class PeerAuthentication {
   challenge(peer: Peer, claimed: InstanceAddress): void {
     const { link, master } = peer;
     const password = this.#passwordToProve(master);
-    if (
-      password === '' ||
-      !(peer.isDoubtful || this.withholdsPassword(link)) ||
-      !link.isUp ||
-      link.isOverloaded
-    )
-      return;
+    const isDue = password !== '' && (peer.isDoubtful || this.withholdsPassword(link));
+    if (!isDue || !link.isUp || link.isOverloaded) return;
     const passwordHash = this.sentinel.platform.hash.sha256Hex(password);
     const challenges = this.#challenges.getOrInsertComputed(link, () => ({
-      lastSentMs: -Infinity,
+      lastSentMs: new Map(),
       proved: new Set(),
     }));
     const key = `${claimed.host} ${passwordHash}`;
@@ -135,8 +131,8 @@ export class PeerAuthentication {
     };
     if (challenges.proved.has(key)) return onProved();
     const nowMs = this.sentinel.nowMs();
-    if (nowMs - challenges.lastSentMs < CHALLENGE_GAP_MS) return;
-    challenges.lastSentMs = nowMs;
+    if (nowMs - (challenges.lastSentMs.get(claimed.host) ?? -Infinity) < CHALLENGE_GAP_MS) return;
+    challenges.lastSentMs.set(claimed.host, nowMs);
     this.#sendChallenge(peer, claimed, passwordHash, onProved);
   }
 
@@ -155,17 +151,8 @@ export class PeerAuthentication {
     if (this.#blinded?.password !== passwordHash) this.#blinded = blindPassword(random, passwordHash);
     const password = this.#blinded;
     const claim = { user: this.#user, host, port, nonce: random.hex(NONCE_LENGTH) };
-    const args = [
-      'CHALLENGE',
-      peer.master.name,
-      myId,
-      claim.user,
-      host,
-      String(port),
-      claim.nonce,
-      password.blinded,
-    ];
-    peer.send('SENTINEL', args, NO_DISCLOSURE, (reply) => {
+    const args = [peer.master.name, myId, claim.user, host, String(port), claim.nonce, password.blinded];
+    peer.send('SENTINEL', ['CHALLENGE', ...args], NO_DISCLOSURE, (reply) => {
       if (Array.isArray(reply) && isProofOf(hash, password, reply, subjectOf(peer.runId, claim))) onProved();
       else if (reply instanceof ReplyError && reply.message.includes('unknown subcommand'))
         this.#version7.challenge(hash, peer, claim, passwordHash, onProved);
