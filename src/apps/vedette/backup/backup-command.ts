@@ -1,5 +1,5 @@
 /** The command line of `vedette backup`. Its code is loaded when it runs. */
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { countFrom, parseDuration } from '../option-values.js';
@@ -33,7 +33,7 @@ export function addBackupCommand(
     .option('--take-over', 'make this source the owner of a location whose deployment it has replaced')
     .option('--buffer-mb <number>', 'memory for buffering writes during a storage outage', countFrom(1), 128)
     .option('--client-name <name>', 'the name of its connections in CLIENT LIST')
-    .addOption(new Option('--member-cert', '--cert is the certificate of a member').hideHelp())
+    .option('--member-cert', "--cert is a member's certificate, so accept its names at every host")
     .option('--json', 'print JSON, one object per line');
   addServerOptions(backupCommand, platform).action(
     async (_member: unknown, flags: BackupFlags, command: Command) => {
