@@ -85,8 +85,11 @@ function writeReplicaFields(
     info.field('master_sync_eta_seconds', pace?.secondsLeft ?? -1);
   }
   if (!link.isUp) {
-    const brokenMs = link.brokenSinceMs;
-    info.field('master_link_down_since_seconds', brokenMs === 0 ? -1 : secondsSince(brokenMs, nowMs));
+    const { stream } = link;
+    info.field(
+      'master_link_down_since_seconds',
+      stream.kind === 'down' ? secondsSince(stream.sinceMs, nowMs) : -1,
+    );
   }
   if (link.problem !== null) {
     info.field('master_link_problem', link.problem.kind);

@@ -300,9 +300,9 @@ export class Replication {
    * @param facts the replication fields of the snapshot or log; null without them
    */
   start(facts: SnapshotFacts | null): void {
-    const { loadedEnding, lastLoadedPosition, isLoadedAhead } = this.aof;
+    const { loaded, lastLoadedPosition } = this.aof;
     const known = this.serverRole.begin(facts) ?? lastLoadedPosition;
-    this.group.start(known && datasetAt(known, loadedEnding ?? 'mark', isLoadedAhead));
+    this.group.start(known && datasetAt(known, loaded));
     this.rewind.onStarted();
     this.consistency.start();
   }

@@ -20,6 +20,7 @@ import type { DataLossGuard } from './data-loss-guard/data-loss-guard.js';
 import type { Assignment } from './data-loss-guard/resync-verdict.js';
 import type { Replicas } from './master/replicas.js';
 import { beginLoadAsConfigured } from './replica/snapshot-load-method.js';
+import type { StreamState } from './replica/link-state.js';
 import { ReplicaRole, type ResumePoint } from './replica/replica-role.js';
 import type { BeginSnapshotLoad } from './replica/snapshot-load.js';
 import { Rewind } from './rewind/rewind.js';
@@ -158,7 +159,7 @@ export class ServerRole {
     const { link } = this.replicaRole;
     const nowMs = this.context.server.steadyClock.nowMs();
     if (link.isUp) return Math.max(0, nowMs - link.lastHeardMs);
-    return link.brokenSinceMs === 0 ? null : Math.max(0, nowMs - link.brokenSinceMs);
+    return link.stream.kind === 'down' ? Math.max(0, nowMs - link.stream.sinceMs) : null;
   }
 
   /**
@@ -182,7 +183,8 @@ export class ServerRole {
     // The age of the dataset stays the same under a new master. It is read here, before the old link is closed.
     const ageMs = wasMaster ? null : this.dataAgeMs;
     this.replicaRole?.close();
-    const staleSinceMs = ageMs === null ? 0 : server.steadyClock.nowMs() - ageMs;
+    const stream: StreamState =
+      ageMs === null ? { kind: 'never-up' } : { kind: 'down', sinceMs: server.steadyClock.nowMs() - ageMs };
     // REPLICAOF may be inside a transaction. The writes before it belong to this server's own history.
     server.propagation.endUnit();
     server.propagation.removeSink(history.stream);
@@ -193,7 +195,7 @@ export class ServerRole {
     server.propagation.streamOffset = history.offset;
     server.config.assign('replicaof', target);
     this.context.guard.onAssigned(assignment);
-    this.startRole(target, resume, staleSinceMs);
+    this.startRole(target, resume, stream);
     if (wasMaster) this.effects.misdirectedClients.onDemoted();
     if (wasMaster && group.isEnabled) this.formerClients.onDemoted();
   }
@@ -361,7 +363,11 @@ export class ServerRole {
     onDatasetEvent('reloaded');
   }
 
-  private startRole(target: FailoverTarget, resume: ResumePoint | null, staleSinceMs = 0): void {
+  private startRole(
+    target: FailoverTarget,
+    resume: ResumePoint | null,
+    stream: StreamState = { kind: 'never-up' },
+  ): void {
     const { server, persistence, history, replicas, group, failover, guard, onChange, onDatasetEvent } =
       this.context;
     this.effects.beginReplica();
@@ -401,7 +407,7 @@ export class ServerRole {
       target.host,
       target.port,
       resume,
-      staleSinceMs,
+      stream,
     );
     this.effects.apply();
     onChange('replica');

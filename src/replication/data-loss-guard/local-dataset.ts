@@ -75,21 +75,16 @@ export class LocalDataset {
   /** The server has loaded its files, and has adopted their position if it can resume from it. */
   onStarted(): ReplicaSave {
     const { server, history } = this.context;
-    const {
-      lastLoadedPosition: last,
-      lastLoadedWrite,
-      loadedEnding,
-      isLoadedAhead,
-    } = this.context.persistence.aof;
+    const { loaded, lastLoadedPosition: last } = this.context.persistence.aof;
     const save = server.keyspace.loadedFields.get(BY_REPLICA_FIELD);
     const logged = last === null ? [] : historyOf(last.replid, last.offset + 1);
     history.addAncestors([...logged, ...history.forksBefore(last?.replid ?? '')]);
     const isGuarded = hasAsyncGuards(server);
     this.onReplaced(isGuarded ? logged.at(0) : undefined);
-    if (isGuarded && loadedEnding !== null) {
-      if (loadedEnding === 'unplaced' || isLoadedAhead || last === null) this.writeReplid = null;
-      else if (lastLoadedWrite !== null)
-        this.setWritesEnd(lastLoadedWrite.replid, lastLoadedWrite.offset + 1);
+    if (isGuarded && loaded.kind === 'loaded') {
+      if (loaded.ending === 'unplaced' || loaded.isAhead || last === null) this.writeReplid = null;
+      else if (loaded.lastWrite !== null)
+        this.setWritesEnd(loaded.lastWrite.replid, loaded.lastWrite.offset + 1);
     }
     return save === undefined ? null : save === 'stopping' ? save : 'running';
   }

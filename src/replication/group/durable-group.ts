@@ -38,7 +38,6 @@ import type {
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import { REPLICA_SILENCE_MS } from '../../failover/durable/timeouts.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
-import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { AcknowledgingMember } from '../replica/acknowledger.js';
 import type { AcknowledgingGroup } from './write-quorum-wait.js';
@@ -47,7 +46,7 @@ import { BusyPeers } from './busy-peers.js';
 import { AofDurability } from './aof-durability.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
 import { groupStatusOf, isLocalVoter, type GroupState, type GroupStatus } from './group-status.js';
-import { GroupFileError, NO_FILE, type FoundFile } from './group-state-file.js';
+import { readGroupFileAtStart } from './group-state-file.js';
 import { MasterLossDetector } from './master-loss-detector.js';
 import type { IncompatiblePeers } from './incompatible-peers.js';
 import { ReconnectingServerAddresses } from './reconnecting-server-addresses.js';
@@ -368,7 +367,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
    */
   start(dataset: LoadedDataset | null): void {
     this.hasStarted = true;
-    const found = this.readFile();
+    const found = readGroupFileAtStart(this.context.server, this.driver.file);
     // The former process may have granted a read lease of the maximum length.
     if (found.saved !== null) this.leaseGrantedUntilMs = this.createdAtMs + MAX_LEASE_MS;
     this.driver.send({ kind: 'started', dataset, ...found });
@@ -552,21 +551,6 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
       this.expectsReplicas = this.isEnabled && this.facts.replicas.length >= this.acknowledgements;
     this.driver.send({ kind: 'look' });
     this.context.onChange();
-  }
-
-  /**
-   * Reads the group file. In durable mode the server does not start with a corrupt one, because a server that forgot its promises could
-   * break them.
-   */
-  private readFile(): FoundFile {
-    const { log, platform } = this.context.server;
-    try {
-      return this.driver.file.read();
-    } catch (error) {
-      log.warning(error instanceof GroupFileError ? error.message : systemErrorText(error));
-      if (this.isEnabled) platform.processes.exit(1);
-      return NO_FILE;
-    }
   }
 
   private get facts(): ServerFacts {

@@ -9,6 +9,7 @@ import type { StartupState } from '../../failover/durable/state-machine-types.js
 import { textOfReplacedFile } from '../../base/platform/in-place-file-replacement.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
+import type { Server } from '../../engine/server/server.js';
 
 export type FoundFile = Pick<StartupState, 'saved' | 'isFileCopied'>;
 
@@ -82,5 +83,19 @@ export class GroupStateFile {
   /** The identity of the file and of its directory. The directory is included because a hard link elsewhere is the same file. */
   private originOf(fileId: string): string {
     return `<${this.disk.identitySync(dirname(this.path))?.id ?? ''} ${fileId}>`;
+  }
+}
+
+/** In durable mode the server does not start with a corrupt file, because a server that forgot its promises could break them. */
+export function readGroupFileAtStart(
+  { log, platform, config }: Pick<Server, 'log' | 'platform' | 'config'>,
+  file: GroupStateFile,
+): FoundFile {
+  try {
+    return file.read();
+  } catch (error) {
+    log.warning(error instanceof GroupFileError ? error.message : systemErrorText(error));
+    if (config.isDurable) platform.processes.exit(1);
+    return NO_FILE;
   }
 }

@@ -25,6 +25,12 @@ export type LinkState =
     }
   | { readonly kind: 'closed' };
 
+/** Whether the dataset follows a master. A link inherits this from the replica's former role. */
+export type StreamState =
+  | { readonly kind: 'never-up' }
+  | { readonly kind: 'up' }
+  | { readonly kind: 'down'; readonly sinceMs: number };
+
 /** The names of the states in the reply to ROLE. */
 export const STATE_NAMES = {
   waiting: 'connect',

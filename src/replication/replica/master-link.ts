@@ -23,7 +23,7 @@ import { Acknowledger, type AcknowledgingMember } from './acknowledger.js';
 import { ConnectionAttempts } from './connection-attempts.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
 import { LinkHandler } from './link-handler.js';
-import { release, STATE_NAMES, type LinkState } from './link-state.js';
+import { release, STATE_NAMES, type LinkState, type StreamState } from './link-state.js';
 import { QUICK_RETRY_MS } from './retry-schedule.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { SnapshotTransfer, type AnnouncedPosition, type TransferProgress } from './snapshot-transfer.js';
@@ -95,8 +95,7 @@ export class MasterLink {
     readonly host: string,
     readonly port: number,
     private readonly owner: LinkOwner,
-    /** Since when the stream has been down; 0 while it is up, and if it never was. */
-    private downSinceMs: number,
+    private streamState: StreamState,
   ) {
     this.attempts = new ConnectionAttempts(server.log);
     this.lastIoMs = server.steadyNowMs;
@@ -150,9 +149,8 @@ export class MasterLink {
     return isReceiving ? this.lastIoMs : this.lastDataMs;
   }
 
-  /** Since when the stream has been down; 0 while it is up, and if it never was. */
-  get brokenSinceMs(): number {
-    return this.downSinceMs;
+  get stream(): StreamState {
+    return this.streamState;
   }
 
   start(): void {
@@ -521,7 +519,7 @@ export class MasterLink {
     applier.pacer = this.pacerOf(state);
     this.attempts.recordSuccess();
     this.lastError = null;
-    if (this.isUp) this.downSinceMs = 0;
+    if (this.isUp) this.streamState = { kind: 'up' };
     this.acknowledge(null);
     return state;
   }
@@ -568,7 +566,7 @@ export class MasterLink {
   /** Closes the connection of the present state. */
   private leave(state: LinkState): void {
     this.lastDataMs = this.lastStreamMs;
-    if (this.isUp) this.downSinceMs = this.server.steadyClock.nowMs();
+    if (this.isUp) this.streamState = { kind: 'down', sinceMs: this.server.steadyClock.nowMs() };
     this.state = { kind: 'waiting', timer: null };
     this.activeCatchUp = null;
     if (state.kind === 'connected') this.owner.onStreamLost(state.applier);

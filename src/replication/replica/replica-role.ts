@@ -21,6 +21,7 @@ import { START, type Offset, type ReplicationId } from '../ids-and-offsets.js';
 import type { DataLossGuard } from '../data-loss-guard/data-loss-guard.js';
 import type { Rewind } from '../rewind/rewind.js';
 import type { AcknowledgingMember } from './acknowledger.js';
+import type { StreamState } from './link-state.js';
 import { MasterLink, type LinkOwner } from './master-link.js';
 import type { AnnouncedPosition, TransferProgress } from './snapshot-transfer.js';
 import type { Replicas } from '../master/replicas.js';
@@ -84,10 +85,9 @@ export class ReplicaRole implements LinkOwner {
     host: string,
     port: number,
     private resumePoint: ResumePoint | null,
-    /** Since when the dataset has not been that of a master, as known from an earlier role; 0 if it never was. */
-    staleSinceMs: number,
+    stream: StreamState,
   ) {
-    this.link = new MasterLink(context.server, host, port, this, staleSinceMs);
+    this.link = new MasterLink(context.server, host, port, this, stream);
   }
 
   get spoolDisk(): SpoolDisk {

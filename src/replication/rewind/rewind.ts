@@ -8,6 +8,7 @@
  */
 import { RewindPoints, type PositionMark } from '../../failover/durable/rewind-points.js';
 import type { LoadedDataset } from '../../failover/durable/state-machine-types.js';
+import type { LoadedAof } from '../../engine/persistence/aof/aof-loader.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { DurableGroup } from '../group/durable-group.js';
 import { discardDataset, type SnapshotLoadContext } from '../replica/dataset-replacement.js';
@@ -215,7 +216,7 @@ export class Rewind {
       }
       if (!isDurable) aof.rewrites.schedule();
       const known = aof.lastLoadedPosition;
-      const dataset = known && datasetAt(known, aof.loadedEnding ?? 'mark', aof.isLoadedAhead);
+      const dataset = known && datasetAt(known, aof.loaded);
       this.finish(position, dataset, mark !== null && known !== null && known.offset >= mark.offset);
     });
   }
@@ -237,10 +238,7 @@ export class Rewind {
   }
 }
 
-export function datasetAt(
-  { replid, offset, term }: StreamPosition,
-  ending: LoadedDataset['ending'] = 'mark',
-  isAhead = false,
-): LoadedDataset {
+export function datasetAt({ replid, offset, term }: StreamPosition, aof?: LoadedAof): LoadedDataset {
+  const { ending, isAhead } = aof?.kind === 'loaded' ? aof : ({ ending: 'mark', isAhead: false } as const);
   return { replicationId: replid, offset, term, ending, isAhead };
 }

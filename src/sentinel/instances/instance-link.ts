@@ -22,6 +22,7 @@ import { HelloConnection } from './hello-connection.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
 import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
 import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../timing-parameters.js';
+import { ReconnectSchedule, type Attempts } from './reconnect-schedule.js';
 import { TrackedAddress, type NameResolution } from './tracked-address.js';
 
 export interface InstanceLinkOwner {
@@ -74,25 +75,11 @@ export interface LinkDependencies extends NameResolution {
 const MAX_PENDING_PER_OWNER = 100;
 /** A connection attempt that takes longer is given up and repeated. */
 const CONNECT_TIMEOUT_MS = 2000;
-/** The wait before the second attempt, unless many masters make PINGs rare. It doubles up to the ping period. */
-const FIRST_RETRY_MS = 50;
-/** What each monitored master adds to the wait between two attempts to reach a suspected server, and the limit of the sum. */
-const RETRY_GAP_PER_MASTER_MS = 10;
-const MAX_RETRY_MS = 5000;
-/** The wait between attempts while a restart is urgent, unless many masters are monitored. */
-const RESTART_RETRY_MS = 10;
-/** How long a replaced master is expected back, as after a restart by a service manager. */
-const RETURN_WINDOW_MS = 60_000;
 /** A subscription without messages for this many publish periods is dead, because this sentinel's own hellos arrive on it. */
 const SILENT_PUBLISH_PERIODS = 3;
 
-interface Channel {
+interface Channel extends Attempts {
   link: CommandLink | null;
-  /** When the connection attempt began, or when the connection was established. */
-  sinceMs: number;
-  nextAttemptMs: number;
-  /** Attempts since the last reply on this connection. An accepted connection alone is no success. */
-  failures: number;
 }
 
 function newChannel(): Channel {
@@ -126,7 +113,7 @@ export class InstanceLink {
   #brokenMs = -Infinity;
   /** The last logged connection failure. Repetitions are not logged. */
   #loggedFailure = '';
-  #expectedBackUntilMs = -Infinity;
+  readonly #reconnects: ReconnectSchedule;
 
   constructor(address: InstanceAddress, dependencies: LinkDependencies) {
     const nowMs = dependencies.clock.monotonicMs();
@@ -135,6 +122,15 @@ export class InstanceLink {
       unresolved: () => this.#retryLookUp(),
     });
     this.#dependencies = dependencies;
+    const firstOwner = (): InstanceLinkOwner | undefined => this.owners.values().next().value;
+    this.#reconnects = new ReconnectSchedule(dependencies, {
+      pingGapMs: () => this.#pingGapMs(),
+      isLostAt: (timeMs) =>
+        this.#command.failures > 1 && this.suspicion.isOverdue(timeMs, this.#shortestDownAfterMs()),
+      refusalRetryMs: () => (firstOwner()?.isDownWhenRefused === true ? this.refusals.quickRetryMs : null),
+      // An instance that accepts connections and drops them is not restarting.
+      isRestarting: () => firstOwner()?.isRestartUrgent === true && this.refusals.hasBegun,
+    });
     this.#hellos = new HelloConnection(dependencies.clock, (owner) => {
       const link = this.#connect(owner);
       this.#introduce(link, 'hello');
@@ -307,22 +303,14 @@ export class InstanceLink {
     this.#lost(subscription, null);
   }
 
-  /**
-   * Delays the first attempt of a new link to a server that is known to be down. With many masters its attempts would delay the other
-   * failovers.
-   */
+  /** For a new link to a server that is known to be down. */
   expectFailure(): void {
-    const waitMs = this.#sparingRetryMs();
-    if (waitMs < this.#dependencies.periods.pingMs) return;
-    this.#command.failures = 1;
-    this.#command.nextAttemptMs = this.#dependencies.clock.monotonicMs() + waitMs;
+    this.#reconnects.expectFailure(this.#command, this.#dependencies.clock.monotonicMs());
   }
 
-  /**
-   * Keeps the backoff of a new link to a replaced master short, because that server accepts writes from its restart until its correction.
-   */
+  /** For a new link to a replaced master. */
   expectReturn(): void {
-    this.#expectedBackUntilMs = this.#dependencies.clock.monotonicMs() + RETURN_WINDOW_MS;
+    this.#reconnects.expectReturn(this.#dependencies.clock.monotonicMs());
   }
 
   close(): void {
@@ -500,7 +488,7 @@ export class InstanceLink {
     this.#lastReplyMs = nowMs;
     this.#command.failures = 0;
     this.#loggedFailure = '';
-    this.#expectedBackUntilMs = -Infinity;
+    this.#reconnects.onReturned();
     this.refusals.onReply();
     if (this.#dependencies.subscribes) this.target.check(nowMs, this.#command.sinceMs);
     const response = pingResponse(reply);
@@ -551,54 +539,8 @@ export class InstanceLink {
     this.#notifyOwners();
   }
 
-  /** Schedules the next attempt. The backoff grows up to the ping period, and further if many suspected instances could use up the CPU. */
   #planAttempt(channel: Channel): void {
-    const quickMs = channel === this.#command ? this.#quickRetryMs(channel.sinceMs) : null;
-    if (quickMs !== null) {
-      // These attempts do not make the later waits longer.
-      channel.failures = Math.max(channel.failures, 1);
-      channel.nextAttemptMs = channel.sinceMs + quickMs;
-      return;
-    }
-    const secondWaitMs = Math.max(FIRST_RETRY_MS, this.#pingGapMs() / 2);
-    const waitMs =
-      channel.failures === 0 ? this.#firstWaitMs() : secondWaitMs * 2 ** Math.min(channel.failures - 1, 10);
-    channel.failures++;
-    const { periods } = this.#dependencies;
-    const usualMs = Math.min(waitMs, periods.pingMs);
-    const sparingMs = this.#sparingRetryMs();
-    const isSpared =
-      sparingMs > periods.pingMs &&
-      this.#dependencies.subscribes &&
-      this.#isLostAt(channel.sinceMs + usualMs);
-    channel.nextAttemptMs = channel.sinceMs + (isSpared ? sparingMs : usualMs);
-  }
-
-  /** The wait before an attempt that a guard or `down-when-refused` needs soon; null if the usual wait applies. */
-  #quickRetryMs(nowMs: number): number | null {
-    if (nowMs < this.#expectedBackUntilMs) return Math.max(FIRST_RETRY_MS, this.#sparingRetryMs());
-    const owner = this.owners.values().next().value;
-    const refusalMs = owner?.isDownWhenRefused === true ? this.refusals.quickRetryMs : null;
-    // An instance that accepts connections and drops them is not restarting.
-    const isRestarting = owner?.isRestartUrgent === true && this.refusals.hasBegun;
-    return refusalMs ?? (isRestarting ? Math.max(RESTART_RETRY_MS, this.#sparingRetryMs()) : null);
-  }
-
-  #sparingRetryMs(): number {
-    return Math.min(this.#dependencies.masterCount() * RETRY_GAP_PER_MASTER_MS, MAX_RETRY_MS);
-  }
-
-  #isLostAt(timeMs: number): boolean {
-    return this.#command.failures > 1 && this.suspicion.isOverdue(timeMs, this.#shortestDownAfterMs());
-  }
-
-  /**
-   * The first attempt is made immediately, except with TLS: a promoted server has closed all its connections, and its clients would wait
-   * behind the sentinels' handshakes. So the sentinels reconnect a moment later.
-   */
-  #firstWaitMs(): number {
-    const { subscribes, usesTls } = this.#dependencies;
-    return subscribes && usesTls() ? this.#pingGapMs() : 0;
+    this.#reconnects.plan(channel, channel === this.#command);
   }
 
   #logFailure(what: string, level: 'verbose' | 'warning' = 'verbose'): void {

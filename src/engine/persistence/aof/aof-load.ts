@@ -37,8 +37,11 @@ export type AofLoadResult =
       readonly kind: 'loaded';
       /** The position of the dataset in the replication stream; null if the AOF does not say it. */
       readonly position: StreamPosition | null;
+      /** The last position that the AOF names. The dataset may have further writes. */
       readonly lastPosition: StreamPosition | null;
+      /** The position after the last command; null if there is none after the base. */
       readonly lastWrite: StreamPosition | null;
+      /** The dataset got commands from after `lastPosition`. */
       readonly isAhead: boolean;
       readonly edit: AofEdit | null;
       readonly ending: AofEnding;

@@ -8,7 +8,6 @@
 import type { FileHandle } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import { BeforeRepliesRank } from '../../server/pre-reply-hooks.js';
-import { GateRank, needsDisk, type Gate } from '../../server/dispatch/command-gates.js';
 import type { Server } from '../../server/server.js';
 import type { ShutdownOptions } from '../../server/shutdown.js';
 import type { PersistencePorts } from '../ports.js';
@@ -21,22 +20,25 @@ import type { TemporaryFiles } from '../temporary-files.js';
 import { UnloadedFileGuard } from '../unloaded-file-guard.js';
 import { AofAppender, type OpenIncrement } from './aof-appender.js';
 import { AofDirectory } from './aof-directory.js';
-import { AofLoad, type AofEnding, type AofLoadResult } from './aof-load.js';
-import { openAofAtStart, readAofAtStart } from './aof-startup.js';
-import { isEmptyManifest, ManifestError } from './manifest.js';
+import { AofGates } from './aof-gates.js';
+import { openAofAtStart } from './aof-startup.js';
 import { namesPosition, needsConversion, type ReceivedSnapshot } from './replica-snapshot-base.js';
 import { AofRecovery } from './recovery/aof-recovery.js';
 import type { RewriteMode } from './rewrite.js';
 import { RewriteScheduler, type RewrittenAof } from './rewrite-scheduler.js';
 import { EMPTY_AOF, type AofEnd } from './replication-offset-marks.js';
 import { FsyncWatermarkRecorder } from './fsync-watermark-recorder.js';
+import { AofLoader, type LoadCallback, type LoadedAof } from './aof-loader.js';
 
-/** `starting`: the AOF was switched on, and its first base is not complete. */
-type State = 'off' | 'starting' | 'on';
-
-const EDITED =
-  'The AOF was changed by another program. Its position in the replication stream is not used, so a ' +
-  'full resynchronization follows.';
+/**
+ * In the three states between `off` and `on` the first base is being written, and a restart would not load this AOF:
+ *
+ * - `switching-on`: after CONFIG SET, or for a new dataset.
+ * - `converting-snapshot`: from the snapshot that the server loaded at its start.
+ * - `replacing`: from memory, because an fsync of the former AOF has failed.
+ */
+type State = 'off' | StartingState | 'on';
+type StartingState = 'switching-on' | 'converting-snapshot' | 'replacing';
 
 const FIRST_BASE_PAUSE = 'writing the first base';
 
@@ -52,43 +54,16 @@ export class Aof implements RewrittenAof {
   readonly unloaded: UnloadedFileGuard;
   readonly watermark: FsyncWatermarkRecorder;
   baseBytes = 0;
-  /** Whether the server has started without an AOF on its disk. */
-  isNew = false;
-  /** The last replication position that the AOF named at the start. The dataset may have further writes. Null for an edited AOF. */
-  lastLoadedPosition: StreamPosition | null = null;
-  /** The position after the last command of the loaded AOF; null if it has none after its base. */
-  lastLoadedWrite: StreamPosition | null = null;
-  /** Whether the dataset got commands from after {@link lastLoadedPosition}. */
-  isLoadedAhead = false;
-  /** Null if no AOF was loaded at the start. */
-  loadedEnding: AofEnding | null = null;
+  private readonly loader: AofLoader;
   private state: State = 'off';
-  /** Whether the AOF is being written from the snapshot that the server loaded at its start. */
-  private isFromSnapshot = false;
-  /** Whether the AOF is being rewritten from memory, because an fsync of the former one has failed. */
-  private isReplacing = false;
   private log: AofAppender | null = null;
   private closingLogs = 0;
   /** Size in bytes of the files that are no longer appended to. */
   private otherBytes = 0;
-  private problem: string | null = null;
   private flushDelayMs = 0;
   /** Whether a write has stopped half-way, so that only the next base will have its effect. */
   private lacksChanges = false;
-  private readonly misconfigured: Gate = {
-    rank: GateRank.Misconfiguration,
-    refusal: (_client, command, _request, writes) =>
-      this.problem !== null && needsDisk(command, writes)
-        ? `MISCONF Errors writing to the AOF file: ${this.problem}`
-        : null,
-  };
-
-  /** Makes PING fail while an fsync hangs. Under `appendfsync always` PING waits anyway, except during a shutdown's last fsync. */
-  private readonly stalled: Gate = {
-    rank: GateRank.StalledFsync,
-    refusal: (_client, command) =>
-      command.name === 'ping' ? 'MISCONF An fsync of the AOF file does not end' : null,
-  };
+  private readonly gates: AofGates;
 
   constructor(
     private readonly server: Server,
@@ -106,6 +81,15 @@ export class Aof implements RewrittenAof {
     });
     this.directory.mayReplaceFiles = config.values.appendonly;
     this.unloaded = new UnloadedFileGuard(server, this.directory);
+    this.loader = new AofLoader({
+      server,
+      directory: this.directory,
+      loading,
+      snapshots,
+      unloaded: this.unloaded,
+      open: (end, done) => this.openAtStart(end, done),
+      scheduleRewrite: () => this.rewrites.schedule(),
+    });
     this.rewrites = new RewriteScheduler(server, snapshots, this.directory, this);
     this.watermark = new FsyncWatermarkRecorder(
       server,
@@ -117,10 +101,7 @@ export class Aof implements RewrittenAof {
     if (config.values.appendonly) server.persistenceStatus.aofEnabled = true;
     server.beforeReplies.add(BeforeRepliesRank.AppendOnlyLog, () => this.log?.beforeReplies());
     server.cronTasks.push(() => this.cron());
-    server.fsyncStall.listeners.push(() => {
-      if (server.fsyncStall.isStalled && !server.heldReplies.awaitsAof) server.gates.add(this.stalled);
-      else server.gates.remove(this.stalled);
-    });
+    this.gates = new AofGates(server);
     server.divergenceListeners.push(() => {
       this.lacksChanges = true;
       if (this.isEnabled) this.rewrites.schedule();
@@ -148,6 +129,14 @@ export class Aof implements RewrittenAof {
     );
   }
 
+  get isNew(): boolean {
+    return this.loader.isNew;
+  }
+
+  get loaded(): LoadedAof {
+    return this.loader.loaded;
+  }
+
   get isEnabled(): boolean {
     return this.state !== 'off';
   }
@@ -155,6 +144,15 @@ export class Aof implements RewrittenAof {
   /** Whether a restart would load this AOF. */
   get isComplete(): boolean {
     return this.state === 'on';
+  }
+
+  private get isStarting(): boolean {
+    return this.state !== 'off' && this.state !== 'on';
+  }
+
+  /** The last replication position that the AOF named at the start. The dataset may have further writes. Null for an edited AOF. */
+  get lastLoadedPosition(): StreamPosition | null {
+    return this.loaded.kind === 'loaded' ? this.loaded.lastPosition : null;
   }
 
   get isOpen(): boolean {
@@ -188,7 +186,7 @@ export class Aof implements RewrittenAof {
 
   /** Whether every write would survive a restart of the process (not a reboot) once its turn of the event loop has ended. */
   get isReliable(): boolean {
-    return this.state === 'on' && this.problem === null && this.log?.hasFailedToSync === false;
+    return this.state === 'on' && !this.gates.refusesWrites && this.log?.hasFailedToSync === false;
   }
 
   /** Whether loading the AOF would give the current dataset. */
@@ -246,53 +244,14 @@ export class Aof implements RewrittenAof {
     if (this.log !== null) this.log.flushDelayMs = this.flushDelayMs;
   }
 
-  /**
-   * Loads the AOF when the server starts, then opens it.
-   * @param done called with the text of the problem, which may have several lines, or with null and the position of the dataset in the
-   * replication stream (null if the AOF does not say it)
-   */
-  loadAtStart(done: (problem: string | null, position: StreamPosition | null) => void): void {
-    this.recover((problem) => (problem === null ? this.loadAndOpen(done) : done(problem, null)));
+  /** Loads the AOF when the server starts, then opens it. A problem may have several lines. */
+  loadAtStart(done: LoadCallback): void {
+    this.recover((problem) => (problem === null ? this.loader.loadAndOpen(done) : done(problem, null)));
   }
 
   /** Repairs what a crash has left. It precedes anything else that reads the files. @param done gets the problem, or null */
   recover(done: (problem: string | null) => void, onPossibleLoss = (): void => undefined): void {
     new AofRecovery(this.server, this.directory, this.loading, onPossibleLoss).run(done);
-  }
-
-  private loadAndOpen(done: (problem: string | null, position: StreamPosition | null) => void): void {
-    const startedAtMs = this.server.platform.clock.monotonicMs();
-    try {
-      readAofAtStart(this.server, this.directory);
-      this.isNew = isEmptyManifest(this.directory.manifest);
-      if (!this.unloaded.hasAof && this.server.ports.administration === null) this.unloaded.setAsideAof();
-    } catch (error) {
-      return done(error instanceof ManifestError ? error.report.join('\n') : systemErrorText(error), null);
-    }
-    this.load((result) => {
-      if (result.kind === 'failed') return done(result.problem, null);
-      const position = result.kind === 'loaded' ? result.position : null;
-      const end = result.kind === 'loaded' ? result.end : EMPTY_AOF;
-      if (result.kind === 'loaded') {
-        this.lastLoadedPosition = result.lastPosition;
-        this.lastLoadedWrite = result.lastWrite;
-        this.isLoadedAhead = result.isAhead;
-        this.loadedEnding = result.ending;
-        if (result.edit !== null) this.server.log.warning(EDITED);
-        const seconds = (this.server.platform.clock.monotonicMs() - startedAtMs) / 1000;
-        this.server.log.notice(`DB loaded from append only file: ${seconds.toFixed(3)} seconds`);
-      }
-      // Clients wait until the AOF is open, because the AOF would miss their writes.
-      const { pause } = this.server;
-      pause.begin('opening the log', Infinity, false);
-      this.loading.end();
-      this.openAtStart(end, (problem) => {
-        pause.end('opening the log');
-        // Later position marks cannot vouch for an edited earlier file, so without a rewrite each start needs a full resynchronization.
-        if (result.kind === 'loaded' && result.edit === 'earlier file') this.rewrites.schedule();
-        done(problem, position);
-      });
-    });
   }
 
   /**
@@ -305,36 +264,22 @@ export class Aof implements RewrittenAof {
         ? 'Writing a new AOF from the loaded snapshot.'
         : 'There is no AOF. Writing it from the loaded snapshot.',
     );
-    this.isFromSnapshot = true;
     // The files of an AOF whose manifest is missing may have later writes.
     this.directory.mayReplaceFiles = false;
     if (server.role === 'master') server.pause.begin(FIRST_BASE_PAUSE, Infinity, true);
-    this.resume();
-    if (this.state === 'off') this.endFromSnapshot();
+    this.turnOn('converting-snapshot');
+    if (this.state === 'off') this.endConversion();
   }
 
-  private endFromSnapshot(): void {
-    if (!this.isFromSnapshot) return;
-    this.isFromSnapshot = false;
+  private endConversion(): void {
     this.server.pause.end(FIRST_BASE_PAUSE);
-    this.setProblem(null);
+    this.gates.setProblem(null);
   }
 
   /** Empties the dataset and loads the AOF again: DEBUG LOADAOF. @param done called with the text of the problem, or null */
   loadAgain(done: (problem: string | null) => void): void {
-    const { log, server } = this;
-    const load = (): void => {
-      try {
-        if (!this.rewrites.isRunning) this.directory.load();
-      } catch (error) {
-        return done(String(error));
-      }
-      for (const database of server.keyspace.databases) database.flush();
-      this.load((result) => {
-        this.loading.end();
-        done(result.kind === 'failed' ? result.problem : null);
-      });
-    };
+    const { log } = this;
+    const load = (): void => this.loader.reload(!this.rewrites.isRunning, done);
     if (log === null) load();
     else log.flushAndSync((error) => (error === null ? load() : done(systemErrorText(error))));
   }
@@ -342,7 +287,7 @@ export class Aof implements RewrittenAof {
   /** Aborts the rewrite and schedules another one, because SAVE needs the keyspace immediately. */
   postponeRewrite(): void {
     if (!this.rewrites.abort()) return;
-    if (this.state === 'starting') this.closeLog();
+    if (this.isStarting) this.closeLog();
     this.rewrites.schedule();
   }
 
@@ -383,7 +328,7 @@ export class Aof implements RewrittenAof {
     // A rewrite that was too late to abort is about to name the next base.
     if (received === undefined || rewrites.isRunning || !namesPosition(received, snapshots.filePosition()))
       return void this.turnOn();
-    this.state = 'starting';
+    this.state = 'switching-on';
     rewrites.beginWith(received.file);
     if (needsConversion(received, server, snapshots)) rewrites.schedule();
     this.report();
@@ -415,18 +360,16 @@ export class Aof implements RewrittenAof {
   onRewriteEnd(mode: RewriteMode, succeeded: boolean): void {
     this.measure();
     if (succeeded) {
-      if (mode === 'begin' && this.state === 'starting' && this.log?.hasFailedToSync === false)
-        this.complete();
-      if (mode === 'begin' && this.state === 'on') this.endFromSnapshot();
+      if (mode === 'begin' && this.isStarting && this.log?.hasFailedToSync === false) this.complete();
       this.baseBytes = this.sizeBytes;
       this.lacksChanges &&= this.server.persistenceStatus.aofRewriteScheduled;
     }
-    if (this.state === 'starting') {
+    if (this.isStarting) {
       // A restart would not load this AOF. The next attempt begins another one.
       this.closeLog();
       this.rewrites.schedule();
-      if (this.isFromSnapshot) {
-        this.setProblem('its first base could not be written');
+      if (this.state === 'converting-snapshot') {
+        this.gates.setProblem('its first base could not be written');
         this.server.pause.end(FIRST_BASE_PAUSE);
       }
     }
@@ -436,11 +379,11 @@ export class Aof implements RewrittenAof {
 
   /** Called when the first base is in place. */
   private complete(): void {
-    const { directory, server } = this;
+    const { directory, server, state } = this;
     this.state = 'on';
-    if (!this.isReplacing) return;
-    this.isReplacing = false;
-    this.setProblem(null);
+    if (state === 'converting-snapshot') this.endConversion();
+    if (state !== 'replacing') return;
+    this.gates.setProblem(null);
     server.log.warning('The AOF has been replaced. The server can write again.');
     directory.removeCrashFiles((error) => {
       if (error !== null) server.log.warning(`Can't clean up ${directory.path}: ${systemErrorText(error)}`);
@@ -449,22 +392,21 @@ export class Aof implements RewrittenAof {
 
   /** Writes a new AOF from memory. Until it is complete a restart would load the former one, so writes are refused. */
   private replace(problem: string): void {
-    this.isReplacing ||= this.state === 'on';
     this.rewrites.abort();
     this.closeLog();
-    this.state = 'starting';
-    this.setProblem(this.isReplacing ? problem : null);
+    if (this.state === 'on') this.state = 'replacing';
+    this.gates.setProblem(this.state === 'replacing' ? problem : null);
     this.rewrites.schedule();
     for (const listener of this.durableListeners) listener();
   }
 
-  private turnOn(): boolean {
+  private turnOn(state: StartingState = 'switching-on'): boolean {
     const { server, rewrites } = this;
     const { log } = server;
     // The AOF begins with the next dataset, when `resume` is called.
     if (server.persistenceStatus.isDatasetLost) return true;
-    this.state = 'starting';
-    this.setProblem(null);
+    if (!this.isStarting) this.state = state;
+    this.gates.setProblem(null);
     if (rewrites.isBusyElsewhere) {
       log.notice(
         'AOF was enabled but there is already another background operation. An AOF background was scheduled to ' +
@@ -487,7 +429,7 @@ export class Aof implements RewrittenAof {
       rewrites.begin();
     }
     this.report();
-    return this.state === 'starting';
+    return this.isStarting;
   }
 
   /** Makes the logged commands durable, and keeps the files. Always returns null, because it cannot fail. */
@@ -496,11 +438,11 @@ export class Aof implements RewrittenAof {
       this.server.log.notice(`Killing running AOF rewrite child: ${this.server.platform.processes.pid}`);
     }
     this.closeLog();
+    const wasConverting = this.state === 'converting-snapshot';
     this.state = 'off';
-    this.isReplacing = false;
     this.rewrites.unschedule();
-    this.endFromSnapshot();
-    this.setProblem(null);
+    if (wasConverting) this.endConversion();
+    this.gates.setProblem(null);
     this.report();
     for (const listener of this.durableListeners) listener();
     return null;
@@ -519,7 +461,8 @@ export class Aof implements RewrittenAof {
         maySkipSync: () => this.maySkipSync,
         mayUseJournal: () => this.state === 'on' && this.closingLogs === 0 && !server.shutdown.isInProgress,
         onProblem: (problem) => {
-          if (this.log === log && (problem !== null || !this.isReplacing)) this.setProblem(problem);
+          if (this.log === log && (problem !== null || this.state !== 'replacing'))
+            this.gates.setProblem(problem);
         },
         onSyncFailed: (problem) => {
           if (this.log === log) this.replace(problem);
@@ -551,23 +494,6 @@ export class Aof implements RewrittenAof {
         server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}`);
       done?.(error && systemErrorText(error));
     });
-  }
-
-  private load(done: (result: AofLoadResult) => void): void {
-    const { server, loading, directory, snapshots } = this;
-    new AofLoad(
-      {
-        server,
-        loading,
-        directory,
-        manifest: directory.manifest,
-        installFunctions: (sources) => snapshots.installFunctions(sources),
-      },
-      (result) => {
-        server.persistenceStatus.dirtyAtLastSave = server.keyspace.dirty;
-        done(result);
-      },
-    );
   }
 
   /** Clients are not served meanwhile. */
@@ -612,14 +538,6 @@ export class Aof implements RewrittenAof {
     this.rewrites.beginIfDue();
   }
 
-  private setProblem(problem: string | null): void {
-    const { gates, persistenceStatus } = this.server;
-    this.problem = problem;
-    persistenceStatus.aofLastWriteOk = problem === null;
-    if (problem === null) gates.remove(this.misconfigured);
-    else gates.add(this.misconfigured);
-  }
-
   private measure(): void {
     const { directory, log } = this;
     const { manifest } = directory;
@@ -639,7 +557,7 @@ export class Aof implements RewrittenAof {
 
   private finish({ force }: ShutdownOptions, done: (succeeded: boolean) => void): void {
     const { server, log } = this;
-    if (this.state === 'starting' && !this.isFromSnapshot && !this.isReplacing) {
+    if (this.state === 'switching-on') {
       if (!force) {
         server.log.warning("Writing initial AOF, can't exit.");
         return done(false);
