@@ -33,7 +33,6 @@ import {
 } from './wire-format.js';
 import {
   MESSAGE_TYPES,
-  type ClientAddress,
   type Extensions,
   type ForgottenNode,
   type GossipEntry,
@@ -42,6 +41,7 @@ import {
   type MessageHeader,
   type MessageType,
 } from './message.js';
+import type { ClientAddress } from '../view/node.js';
 
 export type Decoded =
   | { readonly outcome: 'message'; readonly message: Message; readonly unknownExtensions: readonly number[] }

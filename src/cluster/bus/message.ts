@@ -4,7 +4,7 @@
 import type { Payload } from '../../base/resp/pubsub-payload.js';
 import type { Epoch } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/node-ids.js';
-import type { ShardElections } from '../view/node.js';
+import type { ShardElections, ClientAddress } from '../view/node.js';
 
 /** Names of the message types by their number on the wire. */
 export const MESSAGE_TYPES = [
@@ -94,14 +94,6 @@ export interface GossipEntry {
 export interface ForgottenNode {
   readonly id: NodeId;
   readonly forSeconds: number;
-}
-
-/** The parts of a node's address for clients that differ from its address for other nodes. */
-export interface ClientAddress {
-  ipv4?: string;
-  ipv6?: string;
-  port?: number;
-  tlsPort?: number;
 }
 
 /** The ping extensions after the gossip. An omitted name means an empty name, not an unchanged one. */

@@ -6,8 +6,15 @@
  */
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/node-ids.js';
-import type { ClientAddress } from '../bus/message.js';
 import { SlotSet } from './slots.js';
+
+/** The parts of a node's address for clients that differ from its address for other nodes. */
+export interface ClientAddress {
+  ipv4?: string;
+  ipv6?: string;
+  port?: number;
+  tlsPort?: number;
+}
 
 /** `suspected`: this node suspects it (PFAIL). `failed`: a majority of the masters does (FAIL). */
 export type HealthState = 'alive' | 'suspected' | 'failed';

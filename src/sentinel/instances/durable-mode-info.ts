@@ -5,7 +5,11 @@
 import type { DurableReplicaInfo } from '../../failover/replica-ranking.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { parsePort } from './address.js';
-import type { ListedReplica } from './info-report.js';
+
+export interface ListedReplica {
+  readonly host: string;
+  readonly port: number;
+}
 
 /**
  * `leading`: a master that acknowledges writes. `standing`: a candidate in an election. `not-leading`: a master that has been replaced, or

@@ -6,12 +6,7 @@
 import { fieldsOfValue, infoFields } from '../../client/info.js';
 import { serverFactsIn, type ServerFacts } from '../../replication/dataset/server-facts.js';
 import { parsePort } from './address.js';
-import { parseDurableReport, type DurableReport } from './durable-mode-info.js';
-
-export interface ListedReplica {
-  readonly host: string;
-  readonly port: number;
-}
+import { parseDurableReport, type DurableReport, type ListedReplica } from './durable-mode-info.js';
 
 interface ConnectedReplica extends ListedReplica {
   /** The replica has synchronized with this server. */

@@ -9,7 +9,7 @@ import { copyBytes, viewOf } from '../../../base/resp/buffer-operations.js';
 import { ByteDictionary, NO_ENTRY } from '../dictionary/byte-dictionary.js';
 import { elementEnd, elementStart, packedElementBytes, writeElement } from '../packed-elements.js';
 import { NameIndex, NAMED_ITEM_BYTES } from './name-index.js';
-import type { Totals } from './large-stream.js';
+import type { Totals } from './groups/paged-sorted-table.js';
 import { ID_BYTES, StreamId } from './stream-id.js';
 
 export const MAX_DURATION_SECONDS = 86_400;

@@ -5,16 +5,11 @@ import { NameIndex } from './name-index.js';
 import type { Group } from './groups/group.js';
 import type { IdempotentProducers } from './idempotent-producers.js';
 import { StreamId } from './stream-id.js';
+import type { Totals } from './groups/paged-sorted-table.js';
 
 /** The size of the objects of a stream and of a chunk on V8's heap. */
 const HEAP_OVERHEAD_BYTES = 384;
 const CHUNK_OBJECT_BYTES = 160;
-
-/** The sums over the parts of a stream. Each part adds its changes. */
-export interface Totals {
-  partBytes: number;
-  releasedEntries: number;
-}
 
 export class LargeStream extends LargeValue implements Totals {
   partBytes = 0;

@@ -1,5 +1,5 @@
 /** Decides which objects of an archive have expired. Pure. */
-import { ReplicationHistoryTree, type ArchiveContents } from '../format/replication-history-tree.js';
+import { ReplicationHistoryTree } from '../format/replication-history-tree.js';
 import { lossesOf, stagesOf } from '../format/dataset-lineage.js';
 import { idIn } from '../format/object-names.js';
 import { isMidRestore, snapshotsOf, systemOf } from '../format/snapshots.js';
@@ -10,7 +10,7 @@ import {
   timelineOf,
   type Window,
 } from '../format/restore-point-timeline.js';
-import type { Manifest, Summary } from '../format/types.js';
+import type { Manifest, Summary, ArchiveContents } from '../format/types.js';
 
 /** A restore to a time just after a snapshot may need the previous snapshot. */
 const OVERLAP_MS = 1000;

@@ -1,6 +1,6 @@
 /** The timestamps of an archive never go back, because a restore assumes that the latest time has the newest data. */
 import type { Clock } from '../../../base/platform/platform.js';
-import type { ArchiveContents } from './replication-history-tree.js';
+import type { ArchiveContents } from './types.js';
 
 /** The machine's clock, except while that is behind the archive: then this one continues from the archive's time at half speed. */
 export function archiveClock(clock: Clock, { manifests, summaries }: ArchiveContents): Clock {

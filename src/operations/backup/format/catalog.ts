@@ -5,7 +5,6 @@ import { BackupError, hasCode } from '../errors.js';
 import { inParallel } from '../../../base/platform/concurrent-map.js';
 import type { BackupLocation } from '../backup-location.js';
 import { encodeDocument, readDocument } from './documents.js';
-import type { ArchiveContents } from './replication-history-tree.js';
 import {
   ARCHIVE_NAME,
   INDEX_NAME,
@@ -21,7 +20,7 @@ import {
 import { readSegment } from './replication-stream-segments.js';
 import { checkSize, readManifest, snapshotsOf } from './snapshots.js';
 import { summaryOf } from './segment-summaries.js';
-import type { Archive, Manifest, SourceDescription, Summary } from './types.js';
+import type { Archive, Manifest, SourceDescription, Summary, ArchiveContents } from './types.js';
 
 export const MAX_CONCURRENT_READS = 16;
 

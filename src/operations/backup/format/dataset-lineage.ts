@@ -5,12 +5,12 @@
  */
 import { compareDatasets, type Comparison } from '../../../replication/dataset/dataset-comparison.js';
 import type { DatasetIdentity, ShardPosition } from '../../../replication/dataset/identity.js';
-import { ReplicationHistoryTree, type ArchiveContents } from './replication-history-tree.js';
+import { ReplicationHistoryTree } from './replication-history-tree.js';
 import { hasNote } from './marker-objects.js';
 import { identityOfBackup, identityOfSpan } from './backup-dataset-identity.js';
 import { isMidRestore, systemOf } from './snapshots.js';
 import { restorableSpans } from './restore-point-timeline.js';
-import type { Manifest, SlotRanges, Span } from './types.js';
+import type { Manifest, SlotRanges, Span, ArchiveContents } from './types.js';
 
 /** A restore sets its marker key right after it has begun its branch, which the next checkpoint shows. */
 const BRANCH_NOTICE_MS = 3000;

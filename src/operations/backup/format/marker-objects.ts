@@ -6,7 +6,7 @@
  * - `refused`: at this time the dataset with the id in the name ran beside the owner of the location, so it is no successor.
  */
 import type { BackupLocation } from '../backup-location.js';
-import type { ArchiveContents } from './replication-history-tree.js';
+import type { ArchiveContents } from './types.js';
 import { idIn, idOf, NOTES } from './object-names.js';
 
 export type NoteKind = 'deleted' | 'restored' | 'refused';

@@ -1,15 +1,7 @@
 /** The tree of replication histories in an archive, and the positions that its snapshots and its stream reach. Pure. */
 import { snapshotsOf, type StoredSnapshot } from './snapshots.js';
 import { distinctForks, joinRanges } from './segment-summaries.js';
-import type { Fork, Manifest, MasterPosition, Position, StreamRange, Summary } from './types.js';
-
-/** The parts of a catalog that determine the restore points. */
-export interface ArchiveContents {
-  readonly manifests: readonly Manifest[];
-  readonly summaries: readonly Summary[];
-  /** See marker-objects.ts. */
-  readonly notes?: readonly string[];
-}
+import type { Fork, MasterPosition, Position, StreamRange, ArchiveContents } from './types.js';
 
 /** A snapshot that a stream can continue. */
 export interface Base extends StoredSnapshot {

@@ -1,7 +1,7 @@
 /** The points in time that an archive can restore. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
-import { ReplicationHistoryTree, type ArchiveContents } from './replication-history-tree.js';
-import type { Mark, Span } from './types.js';
+import { ReplicationHistoryTree } from './replication-history-tree.js';
+import type { Mark, Span, ArchiveContents } from './types.js';
 
 /** Every point in time from `fromMs` to `toMs` is restorable. A backup without a stream is a window of a single point. */
 export interface Window {

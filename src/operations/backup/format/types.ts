@@ -8,6 +8,14 @@ import * as v from 'valibot';
 import { count, type Shaped } from '../../../base/platform/json-schemas.js';
 import { identityShape } from '../../../replication/dataset/identity.js';
 
+/** The parts of a catalog that determine the restore points. */
+export interface ArchiveContents {
+  readonly manifests: readonly Manifest[];
+  readonly summaries: readonly Summary[];
+  /** See marker-objects.ts. */
+  readonly notes?: readonly string[];
+}
+
 export const PLAIN_VERSION = 1;
 /** The format version of encrypted data. Only their documents have it, so a release without encryption can read all others. */
 export const ENCRYPTED_VERSION = 2;

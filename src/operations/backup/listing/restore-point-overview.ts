@@ -3,7 +3,6 @@ import { counted } from '../../../base/text/format.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { BackupError } from '../errors.js';
 import { MAX_CONCURRENT_READS, type Catalog } from '../format/catalog.js';
-import type { ArchiveContents } from '../format/replication-history-tree.js';
 import { sparedLosses, type Loss } from '../format/dataset-lineage.js';
 import {
   isMidRestore,
@@ -19,7 +18,7 @@ import {
   type Timeline,
   type Window,
 } from '../format/restore-point-timeline.js';
-import type { Manifest, Mark, RestoreMark, Silence, SlotRanges } from '../format/types.js';
+import type { Manifest, Mark, RestoreMark, Silence, SlotRanges, ArchiveContents } from '../format/types.js';
 import { inParallel } from '../../../base/platform/concurrent-map.js';
 import type { BackupLocation } from '../backup-location.js';
 import { walkPart } from '../restoring/dataset.js';

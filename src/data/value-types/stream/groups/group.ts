@@ -1,6 +1,6 @@
 /** A consumer group of a stream: its position, its consumers and its pending entries. */
 import { NameIndex, NAMED_ITEM_BYTES } from '../name-index.js';
-import type { Totals } from '../large-stream.js';
+import type { Totals } from './paged-sorted-table.js';
 import { StreamId } from '../stream-id.js';
 import { PendingEntries } from './pending-entries.js';
 

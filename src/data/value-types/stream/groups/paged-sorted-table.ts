@@ -12,8 +12,13 @@ import {
   hasFrozenValues,
   relocateBlock,
 } from '../../../keyspace/store/block-allocator.js';
-import type { Totals } from '../large-stream.js';
 import { compareWords } from '../stream-id.js';
+
+/** The sums over the parts of a stream. Each part adds its changes. */
+export interface Totals {
+  partBytes: number;
+  releasedEntries: number;
+}
 
 const MIN_ROWS = 4;
 const MAX_ROWS = 256;

@@ -4,10 +4,9 @@
  *
  * The methods that return true choose the current entry.
  */
-import type { Totals } from '../large-stream.js';
 import { MIN_ID, StreamId, WORD } from '../stream-id.js';
 import type { Consumer } from './group.js';
-import { PagedSortedTable } from './paged-sorted-table.js';
+import { PagedSortedTable, type Totals } from './paged-sorted-table.js';
 
 const ID_WORDS = 4;
 
