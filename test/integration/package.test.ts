@@ -99,8 +99,7 @@ test('the bundles need no other package', () => {
     .filter((name) => /^dist.*\.cjs$/.test(name))
     .flatMap((name) => packedText(name).match(/(?<=[^[]\b(?:__)?require\(")[^."][^"]*/g) ?? []);
   expect(required).toContain('node:net');
-  // https-proxy-agent loads this only with its option `negotiate`, which is not set.
-  expect(required.filter((name) => !isBuiltin(name))).toEqual(['kerberos']);
+  expect(required.filter((name) => !isBuiltin(name))).toEqual([]);
 });
 
 test('README.md installs the file that `npm pack` makes', () => {

@@ -14,4 +14,3 @@ export {
 } from '@aws-sdk/client-s3';
 export { parseKnownFiles } from '@smithy/core/config';
 export { NodeHttpHandler } from '@smithy/node-http-handler';
-export { HttpsProxyAgent } from 'https-proxy-agent';

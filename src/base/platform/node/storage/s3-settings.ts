@@ -93,9 +93,8 @@ async function handlerOf(
   if (text === undefined) return direct;
   const proxy = text.includes('://') ? text : `http://${text}`;
   if (!URL.canParse(proxy)) throw new StorageError('failed', 'HTTPS_PROXY must be http://HOST:PORT.');
-  const httpsAgent = new sdk.HttpsProxyAgent(proxy, { keepAlive: true, ca });
-  // The options of the constructor are for the connection to the proxy, and these for the connection through it.
-  httpsAgent.options = { ...httpsAgent.options, ca };
+  // Node gets no NO_PROXY, because it would not let a name stand for its subdomains.
+  const httpsAgent = { ca, proxyEnv: { HTTPS_PROXY: proxy } };
   const proxied = new sdk.NodeHttpHandler({ socketTimeout: IDLE_LIMIT_MS, httpsAgent });
   const exceptions = variable('no_proxy', 'NO_PROXY') ?? '';
   return {
