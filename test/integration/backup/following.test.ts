@@ -283,7 +283,14 @@ describe('a follower', { timeout: 180_000 }, () => {
     await follower.stop();
     expect((await readCatalog(location)).manifests).toHaveLength(1);
     expect(
-      await vedette(['restore', '--from', location.description, '--server', nameOf(target)]),
+      await vedette([
+        'restore',
+        '--from',
+        location.description,
+        '--server',
+        nameOf(target),
+        '--serve-incomplete',
+      ]),
     ).toMatchObject({
       status: 0,
       errors: '',

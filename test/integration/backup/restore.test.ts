@@ -54,12 +54,22 @@ async function saved(server: Member): Promise<string> {
   return path;
 }
 
-function restore(file: string, target: Member, ...flags: string[]) {
-  return vedette(['restore', '--from', file, '--server', nameOf(target), ...flags]);
+async function isStock(target: Member): Promise<boolean> {
+  return !String(await target.call('INFO', 'server')).includes('vedette_version');
+}
+
+async function restore(file: string, target: Member, ...flags: string[]) {
+  const consent = (await isStock(target)) ? ['--serve-incomplete'] : [];
+  return await vedette(['restore', '--from', file, '--server', nameOf(target), ...consent, ...flags]);
 }
 
 /** Restores in this process, and runs a step once, after the first keys have been sent. Resolves to the warnings. */
-async function restoreWith(file: string, target: Member, step: () => Promise<unknown>): Promise<string[]> {
+async function restoreWith(
+  file: string,
+  target: Member,
+  step: () => Promise<unknown>,
+  replaces = false,
+): Promise<string[]> {
   const plain = plainFiles(withStorage(platform), [file]);
   const dataset = await plain.open(null);
   let passes = 0;
@@ -80,7 +90,14 @@ async function restoreWith(file: string, target: Member, step: () => Promise<unk
   await new ServerRestore(
     platform,
     { mode: 'server', seeds: [target.address], name: null, timeoutMs: 60_000, ...logins },
-    { source, untilMs: null, pattern: null, replaces: false, isDryRun: false },
+    {
+      source,
+      untilMs: null,
+      pattern: null,
+      replaces,
+      isDryRun: false,
+      servesIncomplete: await isStock(target),
+    },
     { onProgress: () => undefined, onWarning: (text) => warnings.push(text) },
   ).run();
   return warnings;
@@ -280,6 +297,32 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
       expect.stringContaining('has changed, and may lack writes'),
     ]);
     expect(differences(await dataOf([target]), wanted)).toEqual([]);
+    await expect(restoreWith(file, target, fork, true)).rejects.toThrow(
+      'would delete what clients have written',
+    );
+  });
+
+  test.each<[string, Engine]>([
+    ['Redis', oracleEngine('redis8')],
+    ['Valkey', oracleEngine('valkey9')],
+  ])('%s is restored only with consent, and then keeps what its clients write', async (_name, engine) => {
+    const target = await start(engine);
+    for (const flags of [[], ['--replace'], ['--match', 'user:*'], ['--slots', '0-99'], ['--dry-run']])
+      expect(await vedette(['restore', '--from', file, '--server', nameOf(target), ...flags])).toMatchObject({
+        status: 1,
+        errors: expect.stringMatching(/--serve-incomplete[^]*unchanged/),
+      });
+    expect(await target.call('DBSIZE')).toBe(0);
+    await expect(restoreWith(file, target, () => Promise.reject(new Error('lost')))).rejects.toThrow('lost');
+    const keys = ((await source.call('KEYS', '*')) as string[]).filter((_key, index) => index % 20 === 0);
+    await target.call('MSET', ...keys.flatMap((key) => [key, 'written']));
+    await target.call('FUNCTION', 'LOAD', 'REPLACE', LIBRARY.replace('42', '43'));
+    expect(await restore(file, target)).toMatchObject({ status: 0, output: expect.stringContaining('kept') });
+    expect(await target.call('MGET', ...keys)).toEqual(keys.map(() => 'written'));
+    expect([await target.call('DBSIZE'), await target.call('FCALL', 'answer', '0')]).toEqual([
+      await source.call('DBSIZE'),
+      43,
+    ]);
   });
 
   test('files are merged, also from gzip and from a pipe, unless they share a key', async () => {
@@ -309,11 +352,12 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     const cluster = await RealCluster.start({ engines: ['vedette', 'stock', 'vedette'], password: 'secret' });
     onTestFinished(() => cluster.close());
     await cluster.form(3);
-    const into = (from: string, flag: string) =>
-      vedette(['restore', '--from', from, flag, nameOf(cluster.nodes[1]), '--replace'], {
+    const into = (from: string, flag: string, consent = ['--serve-incomplete']) =>
+      vedette(['restore', '--from', from, flag, nameOf(cluster.nodes[1]), '--replace', ...consent], {
         VEDETTE_PASSWORD: 'secret',
       });
     expect((await into(file, '--server')).errors).toContain('Specify it with --cluster');
+    expect((await into(file, '--cluster', [])).errors).toMatch(/--serve-incomplete[^]*unchanged/);
     expect(await into(file, '--cluster')).toMatchObject({ status: 0, errors: '' });
     const proxy = await startProxy({ cluster: [nameOf(cluster.nodes[0])], masterPassword: 'secret' });
     onTestFinished(() => proxy.stop());

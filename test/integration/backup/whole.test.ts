@@ -215,7 +215,7 @@ test(
 
     const valkey = await four.start(oracleEngine('valkey9'));
     for (const moment of [afterFailover, late])
-      await site.expectRestore(moment, ['--server', nameOf(valkey)], [valkey]);
+      await site.expectRestore(moment, ['--server', nameOf(valkey), '--serve-incomplete'], [valkey]);
   },
 );
 
@@ -286,7 +286,9 @@ test(
       status: 0,
       output: expect.stringMatching(/gap of[^]*snapshot: 3 keys, /),
     });
-    expect(await site.run('restore', '--from', site.place, '--server', nameOf(target))).toMatchObject({
+    expect(
+      await site.run('restore', '--from', site.place, '--server', nameOf(target), '--serve-incomplete'),
+    ).toMatchObject({
       status: 0,
       errors: '',
     });
@@ -314,7 +316,7 @@ test.each(CURRENT_ORACLES)(
     await site.writeDuring();
     const moment = await site.moment();
     await site.killFollower();
-    await site.expectRestore(moment, ['--server', nameOf(target)], [target]);
+    await site.expectRestore(moment, ['--server', nameOf(target), '--serve-incomplete'], [target]);
 
     const copy = join(servers.directory, 'copy');
     const files = (ending: string): string[] =>
@@ -343,6 +345,7 @@ test.each(CURRENT_ORACLES)(
         '--server',
         nameOf(target),
         '--replace',
+        '--serve-incomplete',
       ]);
       expect({ status, errors }).toEqual({ status: 1, errors: expect.stringMatching(message) });
       expect(differences(await dataOf([target]), moment.data)).toEqual([]);

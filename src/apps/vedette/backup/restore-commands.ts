@@ -9,8 +9,6 @@ import type { ListingFlags, RestoreFlags } from './restore-flags.js';
 import { addServerOptions } from './server-flags.js';
 import { parseSlots } from './slot-ranges.js';
 
-const NEEDS_BACKUP = ['from', 'toFile', 'dryRun', 'match'];
-
 export function addRestoreCommands(
   program: Command,
   platform: Platform,
@@ -68,13 +66,13 @@ export function addRestoreCommands(
       new Option(
         '--discard',
         'in place of --from: give up an interrupted restore, and delete its keys',
-      ).conflicts([...NEEDS_BACKUP, 'serveIncomplete']),
+      ).conflicts(['from', 'toFile', 'dryRun', 'match', 'serveIncomplete']),
     )
     .addOption(
       new Option(
         '--serve-incomplete',
-        'in place of --from: give up an interrupted restore, and serve its keys as they are',
-      ).conflicts(NEEDS_BACKUP),
+        'accept Redis or Valkey, which serve clients during the restore, and overwrite no key; without --from: give up an interrupted restore, and serve its keys as they are',
+      ).conflicts('toFile'),
     )
     .option('--dry-run', 'check everything and change nothing')
     .option('--json', 'print one JSON object')

@@ -44,7 +44,9 @@ export async function restore(
   if (flags.toFile === '-')
     command.error('error: --to-file needs a file, and cannot write to standard output');
   const { from } = flags;
-  if (from === undefined && flags.discard === undefined && flags.serveIncomplete === undefined)
+  const needsBackup =
+    (flags.discard ?? flags.serveIncomplete) === undefined || (flags.dryRun ?? flags.match) !== undefined;
+  if (from === undefined && needsBackup)
     command.error("error: required option '--from <location>' not specified");
   const startMs = platform.clock.monotonicMs();
   const observer = observerFor(platform, screen);
@@ -62,6 +64,7 @@ export async function restore(
       replaces: flags.replace ?? false,
       isDryRun: flags.dryRun ?? false,
       allowsIncomplete: flags.allowIncomplete ?? false,
+      servesIncomplete: flags.serveIncomplete ?? false,
       access: flags.replaceUsers ? 'replace' : flags.dataOnly && 'skip',
     };
     if (!screen.isJson) screen.footer('reading the backup');

@@ -6,6 +6,7 @@ import type { ByteRange } from '../../../base/resp/byte-range.js';
 import type { BytesSet } from '../../../base/resp/bytes-map.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
+import type { SlotSet } from '../../../cluster/view/slots.js';
 import type { ValueConversion } from '../../../engine/persistence/rdb/value-conversion.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { MARKER_KEY } from '../format/incomplete-restore-marker.js';
@@ -19,9 +20,20 @@ import {
 } from './key-sender.js';
 import { withinLimit } from './oversized-arguments.js';
 import type { TargetMasters } from './target-masters.js';
-import { textOf } from './target-link.js';
+import { scanKeys } from './target-checks.js';
+import { textOf, type TargetLink } from './target-link.js';
 
 export const STAGING_PREFIX = `${MARKER_KEY}:staging:`;
+
+/** An interrupted restore may have left a part of a value. */
+export function deleteStagingKeys(link: TargetLink, slots?: SlotSet): Promise<void> {
+  return scanKeys(
+    link,
+    `${STAGING_PREFIX}*`,
+    (keys) => keys.forEach((key) => link.send(['UNLINK', key])),
+    slots,
+  );
+}
 
 export class MissingKeySender extends KeySender {
   /** The keys that the masters had already. */

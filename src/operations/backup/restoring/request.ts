@@ -15,6 +15,8 @@ export interface RestoreRequest {
   readonly isDryRun: boolean;
   /** Data that were backed up during an incomplete restore are taken as they are. */
   readonly allowsIncomplete?: boolean;
+  /** The operator accepts masters that serve clients during the restore. It then overwrites no key. */
+  readonly servesIncomplete?: boolean;
   /** What to do with users and settings. By default they are restored only into a group that has not changed its own. */
   readonly access?: 'replace' | 'skip';
 }
@@ -32,7 +34,7 @@ export interface RestoreResult {
   readonly targets: readonly string[];
   /** The keys of the target that were deleted first. */
   readonly replacedKeys: number;
-  /** Only for a restore of slots: the keys of the backup that the target had already, and that it keeps. */
+  /** Only for a restore that overwrites no key: the keys of the backup that the target had already, and that it keeps. */
   readonly keptKeys?: number;
   /** The target already had part of the same restore. */
   readonly isRepeated: boolean;

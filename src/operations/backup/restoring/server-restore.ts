@@ -4,8 +4,11 @@
  *
  * The dataset is read twice: once to check it, and once to send it. A marker key in the target names the restore until it is
  * complete. The same restore may therefore run again on its own remains, and backups that are taken meanwhile show as incomplete.
+ *
+ * Where clients are served meanwhile, the restore only adds what is missing, because any key that exists may have an acknowledged write.
  */
 import { bytesFromText } from '../../../base/resp/ascii.js';
+import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { counted } from '../../../base/text/format.js';
 import { listedReplicas } from '../../../client/printable-text.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
@@ -19,6 +22,7 @@ import { RestoreRetries, closing } from './restore-retries.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
 import { RestoreError } from './errors.js';
 import { KeySender } from './key-sender.js';
+import { deleteStagingKeys, MissingKeySender } from './missing-key-sender.js';
 import { textOf, type TargetLink } from './target-link.js';
 import {
   TargetMasters,
@@ -44,7 +48,7 @@ import {
   scanKeys,
   TargetRequirements,
 } from './target-checks.js';
-import { marksOf, TargetAccessGuard } from './target-access-guard.js';
+import { guardedMasters, marksOf, TargetAccessGuard } from './target-access-guard.js';
 import {
   checkCommands,
   checkDatasetKeys,
@@ -74,6 +78,7 @@ export class ServerRestore {
   guard: TargetAccessGuard | null = null;
   private readonly selection: Selection;
   private access: AclAndConfigRestore | null = null;
+  private keptKeys: number | undefined;
 
   constructor(
     private readonly platform: Platform,
@@ -94,8 +99,9 @@ export class ServerRestore {
     const { request, observer } = this;
     const [marker, versions, limits, first] = await closing(
       await TargetMasters.open(finder, this.target),
-      async (masters) =>
-        [
+      async (masters) => {
+        await guardedMasters(masters, request);
+        return [
           (await readMarker(masters)) ||
             (marksOf(masters).find(({ pattern, slots }) => pattern === request.pattern && slots === null)
               ?.content ??
@@ -103,7 +109,8 @@ export class ServerRestore {
           await acceptedVersions(masters),
           await sizeLimitsOf(masters),
           await this.presentData(masters),
-        ] as const,
+        ] as const;
+      },
     );
     const dataset = await this.openDataset(marker);
     const access = await wantedAccess(dataset, request, observer);
@@ -137,7 +144,7 @@ export class ServerRestore {
       if (needsEmptyTarget) refuseData(present, request.pattern);
       await this.access?.check(masters.all[0]);
       const text = stays ? marker : markerText;
-      const guard = (this.guard = new TargetAccessGuard(this.platform, {
+      const guard = (this.guard = new TargetAccessGuard(this.platform, request, {
         id: this.platform.random.hex(16),
         source: bytesFromText(request.source.name),
         content: markerText,
@@ -154,6 +161,8 @@ export class ServerRestore {
           async (opened) => {
             if (!guard.isComplete) {
               await this.begin(opened, guard, dataset, text, checked.contents);
+              if (request.servesIncomplete === true && checked.commands.has('RENAMENX'))
+                await opened.each(({ link }) => deleteStagingKeys(link));
               await this.write(opened, dataset, checked, { text, stays });
             }
             if (isWithheld(opened)) await startBranch(opened, guard.branch, dataset);
@@ -178,6 +187,7 @@ export class ServerRestore {
         contents: checked.contents,
         targets: masters.all.map(({ link }) => link.name),
         replacedKeys: request.replaces ? present.keys : 0,
+        keptKeys: this.keptKeys,
         isRepeated,
         access: this.access?.report,
       };
@@ -186,8 +196,10 @@ export class ServerRestore {
 
   /** The value of the marker key. The point in time comes first, so that a later run can read it. */
   private markerOf({ timeMs, identity }: Pick<Dataset, 'timeMs' | 'identity'>): string {
-    const { source, pattern } = this.request;
-    return `${timeMs ?? '-'} ${this.platform.hash.sha256Hex(encodeURI(JSON.stringify([source.name, pattern])))} ${identity}`;
+    const { source, pattern, servesIncomplete } = this.request;
+    // A restore that keeps keys must not continue one that overwrites them, which may have left a part of a value under its key.
+    const kind = [source.name, pattern, ...(servesIncomplete === true ? ['keeps keys'] : [])];
+    return `${timeMs ?? '-'} ${this.platform.hash.sha256Hex(encodeURI(JSON.stringify(kind)))} ${identity}`;
   }
 
   /** The suffix of the marker for a restore of some keys. Empty for a restore of all keys, which supersedes every other restore. */
@@ -219,7 +231,10 @@ export class ServerRestore {
     dataset: Dataset,
     needs: TargetRequirements,
   ): Promise<void> {
-    const { pattern, replaces } = this.request;
+    const { pattern, replaces, servesIncomplete } = this.request;
+    // UNLINK is needed so far only if a value takes several commands.
+    if (servesIncomplete === true && needs.commands.has('UNLINK'))
+      needs.addCommand('RENAMENX', SOME_KEY, SOME_KEY);
     if (replaces) needs.addCommand(...(pattern === null ? ['FLUSHALL', '?'] : ['UNLINK', SOME_KEY]));
     const always = [
       ['SET', SOME_KEY, ''],
@@ -303,14 +318,14 @@ export class ServerRestore {
   ): Promise<void> {
     const markerLink = masters.linkOf(MARKER_KEY);
     const sent = new Contents();
-    const sender = new KeySender(
-      masters,
-      conversion,
-      () => this.observer.onProgress(sent, contents),
-      maxArgumentBytes,
-    );
+    const onProgress = (): void => this.observer.onProgress(sent, contents);
+    const sender =
+      this.request.servesIncomplete === true
+        ? new MissingKeySender(masters, conversion, new BytesSet(), onProgress, maxArgumentBytes)
+        : new KeySender(masters, conversion, onProgress, maxArgumentBytes);
     await walk(asChecked(dataset), this.selection, sender, sent);
     await sender.finish();
+    if (sender instanceof MissingKeySender) this.keptKeys = sender.keptKeys;
     await masters.expectNoFailover();
     await masters.each(refuseEvictions);
     const keys = (await masters.each(({ link }) => countKeys(link))).reduce((a, b) => a + b);
@@ -334,7 +349,7 @@ export class ServerRestore {
 
   /** Sets the marker and the functions, and deletes the keys that are replaced. */
   private async prepare(masters: TargetMasters, marker: string, contents: Contents): Promise<void> {
-    const { pattern, replaces } = this.request;
+    const { pattern, replaces, servesIncomplete } = this.request;
     const markerLink = masters.linkOf(MARKER_KEY);
     const setMarker = () => markerLink.call('SET', MARKER_KEY, marker);
     const setFunctions = async (): Promise<void> => {
@@ -344,7 +359,11 @@ export class ServerRestore {
       // The marker comes first, so that a repeated restore recognizes the functions as its own.
       await setMarker();
       this.hasWritten = true;
-      return await setFunctions();
+      if (servesIncomplete !== true) return await setFunctions();
+      await masters.each(async ({ link }) => {
+        if (pattern === null) await addMissingFunctions(link, contents);
+      });
+      return;
     }
     // The functions come first, because only an attempt shows whether a server accepts them. A full server accepts none.
     const isDeferred = await setFunctions().then(
@@ -404,6 +423,18 @@ async function startBranch(
  */
 function isWithheld({ all }: TargetMasters): boolean {
   return all.some(({ info }) => info.get('dataset_withheld') === '1');
+}
+
+async function addMissingFunctions(link: TargetLink, { functions }: Contents): Promise<void> {
+  for (const library of functions.values()) {
+    const reply = await link.request([
+      'FUNCTION',
+      'RESTORE',
+      encodeFunctionsPayload([library]).latin1Slice(),
+    ]);
+    if (reply.type === 'error' && !/^ERR Library .* already exists/.test(reply.text))
+      throw link.refusal(reply.text, 'FUNCTION');
+  }
 }
 
 function isFault(error: unknown): error is RestoreError | BackupError {

@@ -21,7 +21,7 @@ import {
   type MasterFinder,
   type RestoreTarget,
 } from './target-masters.js';
-import { MissingKeySender, STAGING_PREFIX } from './missing-key-sender.js';
+import { deleteStagingKeys, MissingKeySender } from './missing-key-sender.js';
 import { waitForReplicas } from './replica-wait.js';
 import type { RestoreObserver, RestoreRequest, RestoreResult } from './request.js';
 import {
@@ -38,7 +38,7 @@ import {
   refuseEvictions,
   scanKeys,
 } from './target-checks.js';
-import { TargetAccessGuard } from './target-access-guard.js';
+import { guardedMasters, TargetAccessGuard } from './target-access-guard.js';
 import { textOf, type TargetLink } from './target-link.js';
 import {
   checkCommands,
@@ -88,6 +88,7 @@ export class SlotRestore {
     const { request, observer, selection } = this;
     const needs = await closing(await TargetMasters.open(finder, this.target), async (masters) => {
       const versions = await acceptedVersions(masters);
+      await guardedMasters(masters, request);
       const { payloadBytes, argumentBytes } = await sizeLimitsOf(masters);
       return new TargetRequirements(
         versions,
@@ -111,7 +112,7 @@ export class SlotRestore {
       await masters.each(({ link }) => this.scan(link, ({ length }) => (presentKeys += length)));
       const overlap = await this.findOverlap(masters, request.replaces || presentKeys === 0 ? null : dataset);
       await masters.each((master) => this.checkMemory(masters, master, needs, overlap));
-      const guard = (this.guard = new TargetAccessGuard(this.platform, {
+      const guard = (this.guard = new TargetAccessGuard(this.platform, request, {
         id: this.platform.random.hex(16),
         source: bytesFromText(request.source.name),
         content: `${dataset.timeMs ?? '-'} ${dataset.identity}`,
@@ -265,8 +266,7 @@ export class SlotRestore {
   private async prepare(master: Master, { functions }: Contents): Promise<void> {
     const { link } = master;
     const unlink = (keys: readonly string[]): void => keys.forEach((key) => link.send(['UNLINK', key]));
-    // An interrupted restore may have left a part of a value.
-    await scanKeys(link, `${STAGING_PREFIX}*`, unlink, this.slots);
+    await deleteStagingKeys(link, this.slots);
     if (this.request.replaces) {
       await this.scan(link, unlink);
       await untilFreed(this.platform, master);

@@ -1,6 +1,7 @@
 /**
  * Keeps clients away from the keys of a restore until it is complete, by a mark at each master. Redis and Valkey have no such
- * mark, and keep serving.
+ * mark, so a restore into them needs the operator's consent. Their ACL is no substitute, because it is not replicated, may not outlast a
+ * restart, and cannot deny only the keys of a pattern or a slot.
  *
  * The marks end in two steps, because a restore that is repeated must not overwrite a shard that serves again: all marks become
  * complete before the first one is removed.
@@ -17,6 +18,7 @@ import { listedReplicas } from '../../../client/printable-text.js';
 import { RestoreError } from './errors.js';
 import type { Master, TargetMasters } from './target-masters.js';
 import { waitForReplicas } from './replica-wait.js';
+import type { RestoreRequest } from './request.js';
 import { textOf } from './target-link.js';
 
 const RELEASE_WAIT_MS = 1000;
@@ -31,6 +33,7 @@ export class TargetAccessGuard {
 
   constructor(
     private readonly platform: Platform,
+    private readonly request: RestoreRequest,
     private mark: RestoreMark,
   ) {}
 
@@ -40,7 +43,7 @@ export class TargetAccessGuard {
 
   /** Checks the user's permissions, and whether an earlier run has reached its last step. */
   async check(masters: TargetMasters): Promise<void> {
-    await masters.each(hasGuard);
+    await guardedMasters(masters, this.request);
     const earlier = marksOf(masters).filter(
       (mark) => mark.content === this.mark.content && covers(mark, this.mark),
     );
@@ -67,7 +70,12 @@ export class TargetAccessGuard {
       marksOf(masters).some((other) => other.id !== mark.id && covers(other, mark) && isReplaced(other))
     )
       throw new RestoreError('REFUSED', 'another restore of these keys has begun');
-    const guarded = (await masters.each(async (master) => ((await hasGuard(master)) ? [master] : []))).flat();
+    const guarded = await guardedMasters(masters, this.request);
+    if (this.hasBegun && this.request.replaces && guarded.length < masters.all.length)
+      throw new RestoreError(
+        'REFUSED',
+        'starting over with --replace would delete what clients have written since the restore began',
+      );
     const servingMasters = guarded.filter(
       ({ marks }) => !marks.some((other) => covers(other, mark) && !other.isComplete),
     );
@@ -124,6 +132,24 @@ export class TargetAccessGuard {
     });
     this.isActive = false;
   }
+}
+
+/**
+ * The masters that can keep their clients away.
+ * @throws RestoreError if there are others, and the operator has not accepted that
+ */
+export async function guardedMasters(
+  masters: TargetMasters,
+  { servesIncomplete }: RestoreRequest,
+): Promise<Master[]> {
+  const canGuard = await masters.each(hasGuard);
+  const open = masters.all.find((_, index) => !canGuard[index]);
+  if (open !== undefined && servesIncomplete !== true)
+    throw new RestoreError(
+      'REFUSED',
+      `${open.link.name} cannot refuse clients during a restore, so they would read keys as missing. Stop its clients until the restore is complete, and add --serve-incomplete. Or write an RDB file with --to-file, and start the server from that.`,
+    );
+  return masters.all.filter((_, index) => canGuard[index]);
 }
 
 export function marksOf({ all }: TargetMasters): RestoreMark[] {
