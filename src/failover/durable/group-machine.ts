@@ -21,6 +21,7 @@ import type { VoterStatus } from './voter-status.js';
 import { Candidacy, type ElectionLoss, type ElectionWin } from './candidacy.js';
 import { CandidateCatchUp } from './candidate-catch-up.js';
 import { ElectionTimer } from './election-timer.js';
+import { EmptyStart } from './empty-start.js';
 import { foundingRecord, successorRecord } from './initial-membership-record.js';
 import { Follower } from './follower.js';
 import { hasDissolved, yieldsToOtherGroup } from './master-acceptance-rules.js';
@@ -125,6 +126,7 @@ export class GroupMachine implements MachineView {
   /** This master has stepped down, and has neither led nor followed since. */
   #hasSteppedDown = false;
   readonly #seen = new SeenPeers();
+  readonly #emptyStart = new EmptyStart();
   /** The promised term because of which a replica last refused to follow this master. */
   #replicaPromise = NO_TERM;
 
@@ -250,6 +252,8 @@ export class GroupMachine implements MachineView {
         return follower.beginHandshake(facts);
       case 'master-introduced':
         if (!this.#isEnabled) return;
+        // The master may have dissolved this server's group for one with older data. This server must not found the next one.
+        this.#seen.recordGroup(member.record);
         follower.onMasterIntroduction(step, this.status(step), event.master);
         return this.#seen.recordGroup(event.master?.record ?? null);
       case 'successor-introduced':
@@ -457,6 +461,7 @@ export class GroupMachine implements MachineView {
       member.record?.group !== record.group || compareTerms(record.term, member.promised) >= 0,
       'no server leads in a term that it has promised to ignore',
     );
+    if (!isForced) this.#emptyStart.onLeading(step, record, member.record === null);
     this.#setRole(step, DEPOSED);
     this.#role = { kind: 'leader', leader: new Leader(member, this.#poller, step, record, voters), isForced };
     this.refusal = this.missingVoters = null;
@@ -498,6 +503,11 @@ export class GroupMachine implements MachineView {
     const isForced = 'isForced' in this.#role && this.#role.isForced;
     if (other !== null && yieldsToOtherGroup(this.status(step), replica, this.#seen.replicas, isForced)) {
       this.#standAside(step);
+    } else if (leader !== null && !isForced && this.#emptyStart.yieldsTo(step, leader.record, replica)) {
+      // The replicas learn of the dissolution in their next handshake.
+      this.#seen.recordDissolved(leader.record);
+      for (const { link } of step.facts.replicas) step.actions.push({ do: 'disconnect', link });
+      this.#standAside(step);
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
       // A replica of this group ignores this master until the master has a later term. The replica's reconnections must not delay the
       // campaign.
@@ -514,8 +524,8 @@ export class GroupMachine implements MachineView {
   }
 
   /**
-   * Steps down in favour of a replica's group. This master has never acknowledged a write, and has probably replaced the replica's master
-   * without having its data.
+   * Steps down in favour of a replica's group. This master has never acknowledged a write, or has only just started empty, and has probably
+   * replaced the replica's master without having its data.
    */
   #standAside(step: Step): void {
     if (this.leader !== null) {

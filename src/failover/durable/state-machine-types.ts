@@ -96,6 +96,8 @@ export interface ServerFacts {
   /** This master has acknowledged nothing beyond this offset. */
   readonly acknowledgedOffset: number;
   readonly isEmpty: boolean;
+  /** Counts the changes of the dataset in this process. Absent under `vedette serve`, whose members decide about an empty group. */
+  readonly changeCount?: number;
   /** The address at which replicas reach this server. The host is empty while none is connected. */
   readonly address: MemberAddress;
   /** The address at which replicas reach this server, ignoring any announced address. */

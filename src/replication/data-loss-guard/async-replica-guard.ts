@@ -9,7 +9,8 @@
 import type { Timer } from '../../base/platform/platform.js';
 import type { SaveReason } from '../../engine/persistence/rescued-files/kinds.js';
 import { historyOf, sharedPoint } from '../dataset/histories.js';
-import { isReplaceable, WINDOW_MS, withEarlierReport } from '../dataset/restart-window.js';
+import { WINDOW_MS } from '../../failover/restart-window.js';
+import { isReplaceable, withEarlierReport } from '../dataset/restart-window.js';
 import { serverFactsIn, type ServerFacts } from '../dataset/server-facts.js';
 import type { MasterVerdict } from '../replica/handshake.js';
 import type { AnnouncedPosition } from '../replica/snapshot-transfer.js';

@@ -55,7 +55,7 @@ export class DataLossGuard {
   /** Whether the master must hear from this replica before its first reply, if it restarts. */
   get defendsData(): boolean {
     const { server } = this.context;
-    return hasAsyncGuards(server) && server.keyspace.size > 0;
+    return (hasAsyncGuards(server) || this.isManuallyDurable) && server.keyspace.size > 0;
   }
 
   /**
@@ -98,8 +98,10 @@ export class DataLossGuard {
     const isMarked = this.marker.start();
     this.master.onLoaded(persistence.hasFoundLog);
     this.asynchronous.onStarted(save, isMarked);
-    if (server.role === 'master' && hasAsyncGuards(server))
+    if (server.role !== 'master') return;
+    if (hasAsyncGuards(server))
       this.master.openWindow(isMarked || (save === 'stopping' && server.keyspace.size > 0));
+    else if (this.isManuallyDurable && server.keyspace.size === 0) this.master.listenForReplicas();
   }
 
   /** Called before the role changes. @param assignment `same` if the present master has moved to another address */
@@ -119,6 +121,12 @@ export class DataLossGuard {
   onDatasetAccepted(): void {
     this.asynchronous.onDatasetAccepted();
     this.durable.onDatasetAccepted();
+  }
+
+  /** Empty servers of such a group can form a new one, and its state machine has the window (failover/durable/empty-start.ts). */
+  private get isManuallyDurable(): boolean {
+    const { administration, config } = this.context.server;
+    return administration === null && config.values['min-replicas-to-acknowledge'] > 0;
   }
 
   /** A master stays in its group for as long as it keeps a backlog for replicas that are away. */

@@ -9,7 +9,7 @@ import { isSystemError, systemErrorText } from '../../base/platform/system-error
 import type { Persistence } from '../../engine/persistence/persistence.js';
 import type { Server } from '../../engine/server/server.js';
 import type { ShutdownOptions } from '../../engine/server/shutdown.js';
-import { WINDOW_MS } from '../dataset/restart-window.js';
+import { WINDOW_MS } from '../../failover/restart-window.js';
 
 const SUFFIX = '.replicated';
 

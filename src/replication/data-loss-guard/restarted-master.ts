@@ -11,7 +11,7 @@ import { LOADING } from '../../engine/persistence/loading.js';
 import { revealsData } from '../../engine/server/clients/data-independent-replies.js';
 import { GateRank, type Gate } from '../../engine/server/dispatch/command-gates.js';
 import type { Server } from '../../engine/server/server.js';
-import { WINDOW_MS } from '../dataset/restart-window.js';
+import { WINDOW_MS } from '../../failover/restart-window.js';
 import type { StartFacts } from '../dataset/server-facts.js';
 import { QUICK_RETRY_MS } from '../replica/retry-schedule.js';
 import { announceChange } from '../switchover/sentinel-announcements.js';
@@ -88,22 +88,25 @@ export class RestartedMaster {
 
   /** @param wasInGroup the server's files show that it was in a group, and not that it has all writes */
   openWindow(wasInGroup: boolean): void {
-    const { platform, pause, keyspace, log } = this.server;
+    const { platform, keyspace, log } = this.server;
     this.enter(wasInGroup ? 'unconfirmed' : 'serving');
     if (wasInGroup)
       log.warning(
         `This master may lack writes that its replicas have. It replies LOADING until one confirms its data, for at most ${WINDOW_MS / 1000} seconds.`,
       );
     // An empty master may have lost the trace of its group together with its data.
-    if (wasInGroup || keyspace.size === 0) {
-      pause.begin('listening for replicas', LISTENING_MS, true);
-      pause.extendToReads('listening for replicas');
-    }
+    if (wasInGroup || keyspace.size === 0) this.listenForReplicas();
     this.timer = platform.timers.after(WINDOW_MS, () => {
       if (this.isHeld)
         log.warning('The wait for replicas and a failover is over. This master serves the data that it has.');
       this.closeWindow();
     });
+  }
+
+  listenForReplicas(): void {
+    const { pause } = this.server;
+    pause.begin('listening for replicas', LISTENING_MS, true);
+    pause.extendToReads('listening for replicas');
   }
 
   closeWindow(): void {

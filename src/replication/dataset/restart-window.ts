@@ -4,19 +4,17 @@
  * Once a master that has lost writes acknowledges new ones, both sides have something to lose. Within the window the older data win, and
  * afterwards the new writes do, as in Redis.
  */
+import { isWithinWindow, WINDOW_MS } from '../../failover/restart-window.js';
 import { compareServers } from './dataset-comparison.js';
 import type { DatasetFacts } from './identity.js';
 import type { ServerFacts } from './server-facts.js';
-
-/** The time after a master has loaded its data. No refusal of a master lasts longer either. */
-export const WINDOW_MS = 10_000;
 
 /**
  * Whether a failover to older data would discard no write of this master from after the window.
  * @param elapsedMs the time since its report
  */
 export function isReplaceable(master: ServerFacts, elapsedMs = 0): boolean {
-  return master.ageMs + elapsedMs < WINDOW_MS || !master.hasWritten;
+  return isWithinWindow(master.ageMs + elapsedMs, master.hasWritten);
 }
 
 /** What a master has lost by its restart, if `copy` has that and also all that the master has loaded. Otherwise null. */

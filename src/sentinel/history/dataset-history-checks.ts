@@ -1,5 +1,6 @@
 /** Derives a group's history from the INFO replies of its servers, and judges each server by it. */
-import { isReplaceable, WINDOW_MS } from '../../replication/dataset/restart-window.js';
+import { WINDOW_MS } from '../../failover/restart-window.js';
+import { isReplaceable } from '../../replication/dataset/restart-window.js';
 import { joinHostPort } from '../instances/address.js';
 import { groupOf } from '../instances/instance.js';
 import type { MonitoredMaster } from '../instances/master.js';

@@ -4,7 +4,7 @@
  *
  *     none -> claimed -> confirmed -> lapsed
  */
-import { WINDOW_MS } from '../../replication/dataset/restart-window.js';
+import { WINDOW_MS } from '../../failover/restart-window.js';
 
 export interface LossFacts<Server> {
   readonly nowMs: number;

@@ -1,6 +1,6 @@
 /** A client whose acknowledged writes may be gone is disconnected, and no other. Without sessions the proxy has only what stock servers tell. */
 import { describe, expect, it } from 'vitest';
-import { WINDOW_MS } from '../../../../src/replication/dataset/restart-window.js';
+import { WINDOW_MS } from '../../../../src/failover/restart-window.js';
 import { ProxiedCluster } from '../../../support/proxied-cluster.js';
 import { MASTER, ProxiedGroup, REPLICA } from '../../../support/proxied-group.js';
 

@@ -1,7 +1,7 @@
 /** The steps that a data-loss guard blocks, each with its reason and the command that overrides the guard. Pure. */
 import { enumerated } from '../../../../base/text/format.js';
 import { listedReplicas, splitAddress } from '../../../../client/printable-text.js';
-import { WINDOW_MS } from '../../../../replication/dataset/restart-window.js';
+import { WINDOW_MS } from '../../../../failover/restart-window.js';
 import type { AdviceWriter } from '../advice/advice-writer.js';
 import { advice, type Step } from '../advice/step.js';
 import { fact, isMaster } from '../facts/observed-fact.js';

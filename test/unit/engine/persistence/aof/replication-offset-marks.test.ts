@@ -1,7 +1,7 @@
 /** Servers that start from their append-only log and go on from the position to which its dataset belongs. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CommandReader } from '../../../../../src/engine/persistence/aof/command-reader.js';
-import { WINDOW_MS } from '../../../../../src/replication/dataset/restart-window.js';
+import { WINDOW_MS } from '../../../../../src/failover/restart-window.js';
 import { digestOfDataset } from '../../../../simulator/checkers/dataset-digest.js';
 import { SimulatedWorld } from '../../../../simulator/world/simulated-world.js';
 
