@@ -34,9 +34,12 @@ services:
   proxy:
     <<: *common
     command: [vedette, serve, --proxy-only]
+    # The proxy remembers the group, so that an empty one cannot replace it unnoticed.
+    volumes: ['proxy:/data']
     ports: ['127.0.0.1:6379:6379', '127.0.0.1:8379:8379']
 
 volumes:
   member-1:
   member-2:
   member-3:
+  proxy:

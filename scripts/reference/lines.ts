@@ -120,7 +120,7 @@ export const LINES = {
       'a member, durable server, proxy or tool is more than one release apart from the receiver; the text explains how to upgrade',
     ],
     REFUSED: ['no', 'a member cannot execute a `vedette group` command'],
-    WITHHELD: ['no', 'the group is new and empty, and [waits for an operator](member.md#an-empty-group)'],
+    WITHHELD: ['no', 'the group has started empty, and [waits for an operator](member.md#an-empty-group)'],
     MIGRATING: [
       'no',
       'the server is the target of a [migration](migration.md) that is not cut over, or is rolled back',
@@ -192,7 +192,7 @@ export const LINES = {
     dataset_histories: 'the replication ids whose writes it has, each with the offset at which they end',
     dataset_writes_end:
       'the id and the offset after the last acknowledged write; empty if no offset counts the writes',
-    dataset_withheld: '1: the group is new and empty, and [waits for an operator](member.md#an-empty-group)',
+    dataset_withheld: '1: the group has started empty, and [waits for an operator](member.md#an-empty-group)',
     durable_survives_failure: '1 at a master: the group can tolerate the loss of any one server',
     consistency_outcome:
       'of the last [consistency check](consistency.md): `consistent`, `incomplete` or `inconsistent`',

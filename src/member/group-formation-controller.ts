@@ -1,13 +1,14 @@
 /** Founds or joins a group while this member has none, by applying the decisions of decisions/group-formation.ts. */
 import type { Logger } from '../base/log/logger.js';
 import type { Timer } from '../base/platform/platform.js';
-import { foundingBlockers, evidenceAtFounding } from './decisions/empty-start-guard.js';
+import { foundingBlockers, foundingFacts } from './decisions/empty-start-guard.js';
 import { decideFormation, type Formation } from './decisions/group-formation.js';
 import { sizeOf } from './decisions/durable-mode-switch.js';
 import { firstLayout } from './decisions/cluster-shard-layout.js';
 import { GroupView } from './decisions/group-view.js';
 import { withVoters } from './decisions/shard-layout-consensus.js';
 import { firstShardedLayout } from './decisions/shard-layout-requests.js';
+import type { MarkerFile } from './directory/marker-file.js';
 import type { MemberDirectory } from './directory/member-directory.js';
 import type { DataEvidence } from './model/dataset-identity.js';
 import { ServeError } from './model/errors.js';
@@ -29,6 +30,7 @@ interface FormationContext {
   readonly peers: Peers;
   readonly unlistedMembers: UnlistedMembers;
   readonly repair: RepairController;
+  readonly markerFile: MarkerFile | null;
   readonly onChange: () => void;
 }
 
@@ -64,10 +66,10 @@ export class GroupFormationController {
 
   get signs(): DataEvidence[] {
     if (!this.isUndecided) return [];
-    return [
-      this.context.memberDirectory.state.group === null ? this.fileEvidence : null,
-      this.backupEvidence,
-    ].flatMap((evidence) => evidence ?? []);
+    const { memberDirectory, markerFile } = this.context;
+    const beforeFounding =
+      memberDirectory.state.group === null ? [this.fileEvidence, markerFile?.evidence] : [];
+    return [...beforeFounding, this.backupEvidence].flatMap((evidence) => evidence ?? []);
   }
 
   /** Searches for data files that the server would not load. Runs before the report of each formation step is built. */
@@ -128,13 +130,12 @@ export class GroupFormationController {
             : list.isCluster
               ? firstLayout(formation.reports)
               : null;
-        const signs = evidenceAtFounding(formation.reports);
         const group = {
           id: machine.platform.random.hex(40),
           founder: self,
           size: sizeOf(list),
           layout: layout && withVoters(layout, formation.reports),
-          signs,
+          ...foundingFacts(formation.reports, machine.platform.clock.nowMs()),
         };
         memberDirectory.setGroupFileAside();
         memberDirectory.setOrphanedAofAside(machine.platform.clock.nowMs());

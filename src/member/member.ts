@@ -42,6 +42,7 @@ import { describeGuarantees } from './decisions/durable-mode-switch.js';
 import { GroupView } from './decisions/group-view.js';
 import { TunnelRelay } from './detours/tunnel-relay.js';
 import { PeerExchange } from './peer-exchange.js';
+import { MarkerFile } from './directory/marker-file.js';
 import { MemberDirectory } from './directory/member-directory.js';
 import { checkMemberDirectory, GroupFormationController } from './group-formation-controller.js';
 import { GroupLogger } from './group-logger.js';
@@ -132,9 +133,14 @@ export class Member {
     this.passwords = new Passwords(platform, settings, this.ledger, schedule);
     this.conditions = new StatusConditionLog(schedule, this.log);
     this.groupLogger = new GroupLogger(platform.clock, this.log);
+    const markerFile =
+      settings.markerFile === undefined
+        ? null
+        : new MarkerFile(platform.disk, settings.markerFile, settings.self, this.log);
     const datasets = (this.datasets = new DatasetIdentityController(
       platform,
       this.memberDirectory,
+      markerFile,
       this.log,
       schedule,
     ));
@@ -203,6 +209,7 @@ export class Member {
         push: (topic) => this.port.push(topic),
         proxy: () => this.proxy,
         recordExpectedDataset: (id) => datasets.recordExpectedDataset(id),
+        recordServedDataset: (id) => datasets.recordServedDataset(id),
         executeAdminCommand: (request, done) => this.handleAdminCommand(request, done),
       },
     );
@@ -234,7 +241,7 @@ export class Member {
       onFailure: (error) => this.stop(error),
     });
     this.formationController = new GroupFormationController(
-      { ...context, peers, repair: this.repair, unlistedMembers: this.exchange.unlistedMembers },
+      { ...context, peers, markerFile, repair: this.repair, unlistedMembers: this.exchange.unlistedMembers },
       { onConflict: (error) => this.stop(error) },
     );
     const { addresses, formationController, conditions, exchange, servers } = this;

@@ -58,6 +58,7 @@ interface PeerExchangeOwner {
   push(topic: Topic): void;
   proxy(): Proxy | null;
   recordExpectedDataset(datasetId: string): void;
+  recordServedDataset(datasetId: string): void;
   executeAdminCommand(request: AdminRequest, done: AdminCallback): void;
 }
 
@@ -181,6 +182,9 @@ export class PeerExchange {
   }
 
   readonly respond: RequestHandler = (request, reply) => {
+    const { self, isEphemeral } = this.context.settings;
+    const { served } = request;
+    if (served?.member === self && isEphemeral !== true) this.owner.recordServedDataset(served.dataset);
     const authorization = this.authorize(request);
     if ('refusal' in authorization) return reply(new ReplyError(authorization.refusal));
     const { sender, order } = request;

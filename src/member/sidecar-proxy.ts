@@ -3,7 +3,8 @@
  * member has given it credentials. It subscribes to the routing of two members, or of all members while two are not enough. It stores only
  * the members' addresses and the id of the dataset that it serves.
  *
- * The sidecar switches to another dataset only with an operator's consent, because the members may have started without their volumes.
+ * The sidecar switches to another dataset only with an operator's consent, because the members may have started without their volumes. It
+ * tells them which one it has served, so that they withhold a new, empty group from their own clients too.
  */
 import { maxOf } from '../base/platform/arrays.js';
 import type { Credentials } from '../client/credentials.js';
@@ -123,10 +124,7 @@ export class SidecarProxy {
     const onChange = schedule.onEvent;
     this.peers = new Peers(peersPlatform, {
       topic: 'routing',
-      request: () => ({
-        expectedDataset: this.refusal === null ? undefined : (this.datasetId ?? undefined),
-        ...request(true, this.latencies),
-      }),
+      request: (member) => ({ ...this.datasetClaimFor(member), ...request(true, this.latencies) }),
       onChange,
     });
     this.reportStreams = new Peers(peersPlatform, { request: () => request(false), onChange });
@@ -180,6 +178,12 @@ export class SidecarProxy {
     this.peers.watch([]);
     this.reportStreams.watch([]);
     this.proxy.stop(() => this.onEnd(error));
+  }
+
+  private datasetClaimFor(member: MemberName | undefined): Pick<PeerRequest, 'expectedDataset' | 'served'> {
+    const { datasetId: dataset, refusal, settings } = this;
+    if (dataset === null || settings.isEphemeral === true) return {};
+    return { expectedDataset: refusal === null ? undefined : dataset, served: member && { dataset, member } };
   }
 
   private get userLogin(): UserLogin | undefined {

@@ -25,6 +25,13 @@ export const HEARTBEAT_MS = 1000;
 export const PROXY_HEARTBEAT_MS = 5000;
 /** A sidecar that refuses the group is considered gone when it has not repeated its refusal for this time. */
 export const SIDECAR_EXPIRY_MS = 2 * PROXY_HEARTBEAT_MS;
+/**
+ * A sidecar of another dataset withholds a group for which it arrives within this time after an empty founding, as when its machine boots
+ * later. An older group keeps serving, because one forgotten sidecar must not stop it.
+ */
+export const NEW_GROUP_MS = 3_600_000;
+/** The same for a sidecar that cannot log in. It is short, because anybody who reaches the port can claim to be one. */
+export const UNVERIFIED_SIDECAR_MS = 10_000;
 /** A proxy that has lost one of its members waits this long before it subscribes to all, so that it adds no load to a failover. */
 export const RESUBSCRIBE_DELAY_MS = 1000;
 /** Changes of a report that are not urgent are pushed at most this often. */

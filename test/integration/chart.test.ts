@@ -213,6 +213,15 @@ describe('the chart', () => {
     expect(atob(ofKind(manifests, 'Secret')[0].data!.password)).toMatch(/^\w{32}$/);
   });
 
+  test('gives the members a marker file only once an upgrade has seen their group', () => {
+    const manifests = render({});
+    expect(manifests.map(({ metadata }) => metadata.name)).not.toContain('shop-vedette-marker');
+    expect(podsIn(ofKind(manifests, 'StatefulSet'))[0].spec.containers[0].env).toContainEqual({
+      name: 'VEDETTE_MARKER_FILE',
+      valueFrom: { configMapKeyRef: { name: 'shop-vedette-marker', key: 'path', optional: true } },
+    });
+  });
+
   test('has the version of the package', () => {
     const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Labels;
     expect(loadAll(readFileSync(join(CHART, 'Chart.yaml'), 'utf8'))).toMatchObject([

@@ -45,6 +45,13 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', { timeout: 600_00
     await members.untilReady(1);
   });
 
+  test('a member of several does not start without --dir', async () => {
+    const members = await formed([]);
+    const names = [1, 2, 3].map((number) => members.nameOf(number));
+    const { status, output } = await members.run('serve', '--members', names.join(), '--self', names[0]);
+    expect([status, output]).toEqual([1, expect.stringContaining('--dir /var/lib/vedette')]);
+  });
+
   test('invalid user lines are refused before anything starts, without their passwords', async () => {
     const members = await formed([]);
     const [main, included] = ['main.conf', 'users.conf'].map((name) => join(members.directory, name));

@@ -13,6 +13,7 @@ An emptyDir for temporary files would make `kubectl drain` refuse the pod.
   "VEDETTE_DIR" (dict "value" "/data")
   "VEDETTE_CONFIG" (dict "value" "/config/redis.conf")
   "VEDETTE_BIND" (dict "value" "$(MEMBER_IP),127.0.0.1")
+  "VEDETTE_MARKER_FILE" (dict "valueFrom" (dict "configMapKeyRef" (dict "name" (printf "%s-marker" $name) "key" "path" "optional" true)))
   "VEDETTE_MACHINE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "spec.nodeName")))
   "VEDETTE_ZONE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['topology.kubernetes.io/zone']"))) }}
 {{- if $isCluster }}
@@ -98,12 +99,14 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /config, readOnly: true }
+            - { name: marker, mountPath: /marker, readOnly: true }
             {{- if $isCluster }}
             - { name: list, mountPath: /list, readOnly: true }
             {{- end }}
             {{- include "vedette.secretsMount" $ | nindent 12 }}
       volumes:
         - { name: config, configMap: { name: {{ include "vedette.configMap" $ }} } }
+        - { name: marker, configMap: { name: {{ $name }}-marker, optional: true } }
         {{- if $isCluster }}
         - { name: list, configMap: { name: {{ $name }}-members } }
         {{- end }}

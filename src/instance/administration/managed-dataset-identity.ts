@@ -18,7 +18,7 @@ import { isInternalClient } from './command-guards.js';
 import { CLIENT_WAIT_MS } from './timeouts.js';
 
 export const DATASET_DIRECTIVE = 'dataset-state';
-const WITHHELD_ERROR = `WITHHELD This group is new and empty, but may stand in for one with data. \`vedette status\` shows how to restore them, or to start empty.`;
+const WITHHELD_ERROR = `WITHHELD This group has started empty, and may stand in for one with data. \`vedette status\` shows how to restore them, or to start empty.`;
 const MAX_SHOWN_HISTORIES = 32;
 
 const stateShape = v.object({

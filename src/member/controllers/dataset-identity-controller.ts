@@ -14,24 +14,33 @@ import {
   labelAfterEmptyStart,
   labelAfterLoss,
   labelAfterRestore,
+  originOf,
   shortId,
 } from '../../replication/dataset/identity.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import type { ServerProcess } from '../components/server-process.js';
 import {
+  awaitedIn,
   isConfirmedEmpty,
+  isNewAndEmpty,
   currentEvidence,
   sidecarConditions,
+  unreplacedDatasets,
   withheldConditions,
 } from '../decisions/empty-start-guard.js';
 import type { GroupView } from '../decisions/group-view.js';
+import type { MarkerFile } from '../directory/marker-file.js';
 import type { MemberDirectory } from '../directory/member-directory.js';
-import { mergedIdentity, withReplaced, type GroupIdentity } from '../model/dataset-identity.js';
+import {
+  MAX_AWAITED_DATASETS,
+  mergedIdentity,
+  withAwaited,
+  withReplaced,
+  type GroupIdentity,
+} from '../model/dataset-identity.js';
 import type { MemberCondition } from '../model/status-conditions.js';
 import { hasReached, type ReconcileScheduler } from '../model/reconcile-scheduler.js';
-import { SIDECAR_EXPIRY_MS } from '../timeouts.js';
-
-const MAX_AWAITED_DATASETS = 8;
+import { NEW_GROUP_MS, SIDECAR_EXPIRY_MS, UNVERIFIED_SIDECAR_MS } from '../timeouts.js';
 
 interface IdentityChange {
   readonly apply: (identity: GroupIdentity) => GroupIdentity;
@@ -44,15 +53,16 @@ export class DatasetIdentityController {
   private readonly expectations = new Map<string, number>();
 
   constructor(
-    private readonly platform: Pick<Platform, 'random'>,
+    private readonly platform: Pick<Platform, 'clock' | 'random'>,
     private readonly memberDirectory: MemberDirectory,
+    private readonly markerFile: MarkerFile | null,
     private readonly log: Logger,
     private readonly schedule: ReconcileScheduler,
   ) {}
 
   /** The datasets of the sidecars that refuse this group. */
   get awaitedDatasets(): string[] {
-    return [...this.expectations.keys()].sort();
+    return [...this.expectations.keys()].filter((id) => !this.isOrReplaces(id)).sort();
   }
 
   /** The sidecar repeats its expectation with each heartbeat. */
@@ -62,6 +72,15 @@ export class DatasetIdentityController {
     if (isNew && (expectations.size >= MAX_AWAITED_DATASETS || this.isOrReplaces(id))) return;
     expectations.set(id, schedule.monotonicMs());
     if (isNew) schedule.onEvent();
+  }
+
+  /**
+   * A sidecar names its dataset in each request, so that it is heard before the founding. It needs no login for that, because a group that
+   * has lost its volumes has lost the sidecar's user too.
+   */
+  recordServedDataset(id: string): void {
+    if (this.memberDirectory.state.group === null || this.isNewerThan(UNVERIFIED_SIDECAR_MS))
+      this.recordExpectedDataset(id);
   }
 
   /** Starts a new branch, because an operator has accepted a loss of data. */
@@ -74,7 +93,7 @@ export class DatasetIdentityController {
   startEmpty(groupView: GroupView, onSaved: () => void): void {
     const origins = currentEvidence(groupView).flatMap(({ origin }) => origin ?? []);
     const id = this.newId();
-    const replaced = [...origins.map(({ dataset }) => dataset), ...awaitedIn(groupView)];
+    const replaced = [...origins.map(({ dataset }) => dataset), ...unreplacedDatasets(groupView.all)];
     this.change((identity) => {
       const label = labelAfterEmptyStart(identity.label, id, origins.at(0) ?? null);
       return withReplaced({ ...identity, label }, replaced);
@@ -83,16 +102,20 @@ export class DatasetIdentityController {
 
   /** `vedette group adopt-sidecars`. Returns false if no sidecar is refusing the group. */
   adoptSidecars(groupView: GroupView, onSaved: () => void): boolean {
-    const ids = awaitedIn(groupView);
+    const ids = unreplacedDatasets(groupView.all);
     if (ids.length > 0) this.change((identity) => withReplaced(identity, ids), onSaved);
     return ids.length > 0;
   }
 
   reconcile(groupView: GroupView, servers: readonly ServerProcess[]): MemberCondition[] {
     const { memberDirectory, expectations, schedule } = this;
-    for (const [id, atMs] of expectations)
-      if (this.isOrReplaces(id) || hasReached(schedule, atMs + SIDECAR_EXPIRY_MS)) expectations.delete(id);
-    if (memberDirectory.pending === null) this.update(groupView, servers);
+    if (memberDirectory.pending === null) {
+      // An expectation expires only after the update, which may have to store it.
+      this.update(groupView, servers);
+      for (const [id, atMs] of expectations)
+        if (this.isOrReplaces(id) || hasReached(schedule, atMs + SIDECAR_EXPIRY_MS)) expectations.delete(id);
+    }
+    if (!memberDirectory.isWithheld) this.markerFile?.remember(originOf(memberDirectory.identity.label));
     for (const server of servers)
       if (server.ensure('dataset', ['CONFIG', 'SET', DATASET_DIRECTIVE, memberDirectory.datasetDirective]))
         this.confirmRestore(groupView, server);
@@ -108,7 +131,8 @@ export class DatasetIdentityController {
       (accumulated, { identity }) => mergedIdentity(accumulated, identity),
       former,
     );
-    let next = changes.reduce((identity, { apply }) => apply(identity), merged);
+    const awaited = this.isNewerThan(NEW_GROUP_MS) ? awaitedIn(groupView.all) : [];
+    let next = changes.reduce((identity, { apply }) => apply(identity), withAwaited(merged, awaited));
     for (const { branch, origin } of servers.flatMap((server) => restoreRequestOf(server) ?? [])) {
       if (next.label.branch.base === branch) continue;
       const label = labelAfterRestore(next.label, branch, origin);
@@ -147,6 +171,11 @@ export class DatasetIdentityController {
     this.schedule.onEvent();
   }
 
+  private isNewerThan(ageMs: number): boolean {
+    const { state, identity } = this.memberDirectory;
+    return state.group !== null && isNewAndEmpty(state.group, identity, this.platform.clock.nowMs() - ageMs);
+  }
+
   private isOrReplaces(id: string): boolean {
     const { label, replaces } = this.memberDirectory.identity;
     return id === label.id || replaces.includes(id);
@@ -155,10 +184,6 @@ export class DatasetIdentityController {
   private newId(): string {
     return this.platform.random.hex(40);
   }
-}
-
-function awaitedIn({ all }: GroupView): string[] {
-  return all.flatMap(({ awaitedDatasets }) => awaitedDatasets ?? []);
 }
 
 function restoreRequestOf({ view }: ServerProcess) {

@@ -2,16 +2,17 @@
  * Prevents an empty group from replacing one with data, as when members start without their volumes. Pure.
  *
  * A data file that no server would load prevents the founding, so that the operator can still move it to the right path. A backup can only
- * be restored into running servers, so if one exists the group forms, but is *withheld* from clients.
+ * be restored into running servers, so with any other evidence the group forms, but is *withheld* from clients. That evidence is a backup,
+ * a marker file, or a sidecar that has served another dataset. Only a sidecar can arrive after the founding.
  */
 import { shortId } from '../../replication/dataset/identity.js';
-import type { DataEvidence } from '../model/dataset-identity.js';
+import { isOnFirstBranch, type DataEvidence, type GroupIdentity } from '../model/dataset-identity.js';
 import type { MemberName } from '../model/member-list.js';
 import { waiting, type MemberCondition } from '../model/status-conditions.js';
-import { hasData, type Report } from '../model/status-report.js';
+import { hasData, type Group, type Report } from '../model/status-report.js';
 import type { GroupView } from './group-view.js';
 
-export const WITHHELD = 'The group is new and empty, and serves no data';
+export const WITHHELD = 'The group has started empty, and serves no data';
 export const REMOUNT_ADVICE = 'If the members have started without their volumes, restart them with those.';
 
 export function foundingBlockers(reports: readonly Report[]): MemberCondition[] {
@@ -29,16 +30,45 @@ export function foundingBlockers(reports: readonly Report[]): MemberCondition[] 
   return signs.filter(({ kind }) => kind === 'unread').map(({ text }) => waiting(text));
 }
 
-/** The evidence of existing data for which a new group is withheld from clients. */
-export function evidenceAtFounding(reports: readonly Report[]): DataEvidence[] | undefined {
+/** What a new group records about its start. The sidecars' datasets follow in its identity, so they leave `signs` empty. */
+export function foundingFacts(
+  reports: readonly Report[],
+  nowMs: number,
+): Pick<Group, 'signs' | 'foundedEmptyAtMs'> {
+  if (reports.some((report) => hasData(report) || report.isEphemeral === true)) return {};
   const signs = evidenceIn(reports);
-  return signs.length === 0 ? undefined : signs;
+  const isDoubted = signs.length > 0 || awaitedIn(reports).length > 0;
+  return { signs: isDoubted ? signs : undefined, foundedEmptyAtMs: Math.round(nowMs) };
+}
+
+/** Whether the group was founded empty after `sinceMs`, and no operator has chosen its data yet. */
+export function isNewAndEmpty(
+  { foundedEmptyAtMs }: Group,
+  identity: GroupIdentity,
+  sinceMs: number,
+): boolean {
+  return foundedEmptyAtMs !== undefined && foundedEmptyAtMs > sinceMs && isOnFirstBranch(identity);
+}
+
+export function awaitedIn(reports: readonly Report[]): string[] {
+  return reports.flatMap(({ awaitedDatasets }) => awaitedDatasets ?? []);
+}
+
+/** The datasets of the sidecars that the group has met, and that no operator has given up. */
+export function unreplacedDatasets(reports: readonly Report[]): string[] {
+  const replaced = reports.flatMap(({ identity }) => identity?.replaces ?? []);
+  const stored = reports.flatMap(({ identity }) => identity?.awaits ?? []);
+  return [...new Set([...stored, ...awaitedIn(reports)])].filter((id) => !replaced.includes(id));
 }
 
 /** A backup that was seen once stays evidence, because its location may have been unmounted too. */
 export function currentEvidence({ group, all }: GroupView): DataEvidence[] {
   const seen = (group.signs ?? []).filter(({ kind }) => kind === 'backup');
-  const signs = [...all.flatMap((report) => report.signs ?? []), ...seen];
+  const served = unreplacedDatasets(all).map((id): DataEvidence => ({
+    kind: 'backup',
+    text: `A sidecar has served dataset ${shortId(id)}.`,
+  }));
+  const signs = [...all.flatMap((report) => report.signs ?? []), ...seen, ...served];
   const found = signs.filter(({ kind }) => kind === 'backup');
   return distinct(found.length > 0 ? found : signs);
 }
@@ -51,11 +81,16 @@ export function isConfirmedEmpty(groupView: GroupView): boolean {
 export function withheldConditions(groupView: GroupView): MemberCondition[] {
   const { name } = groupView.localMember;
   const signs = currentEvidence(groupView);
-  const location = signs.find(({ kind }) => kind === 'backup')?.location;
-  const choice =
+  const proofs = signs.filter(({ kind }) => kind === 'backup');
+  const location = proofs.flatMap((evidence) => evidence.location ?? []).at(0);
+  const restore =
     location === undefined
+      ? ''
+      : ` Otherwise restore the backup with \`vedette restore --from ${location} ${name}\`.`;
+  const choice =
+    proofs.length === 0
       ? 'It starts when all members have found their backup location empty.'
-      : `${REMOUNT_ADVICE} Otherwise restore the backup with \`vedette restore --from ${location} ${name}\`.`;
+      : REMOUNT_ADVICE + restore;
   const text = [`${WITHHELD}.`, ...signs.map((evidence) => evidence.text)].join(' ');
   return [{ kind: 'dataset', text, detail: `${choice} To start empty:`, command: startEmptyCommand(name) }];
 }

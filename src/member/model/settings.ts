@@ -48,6 +48,8 @@ export interface MemberSettings extends AccessSettings {
   readonly machineAddresses?: readonly string[];
   /** An absolute path. */
   readonly directory: string;
+  /** The absolute path of `--marker-file`. */
+  readonly markerFile?: string;
   readonly zone: string;
   /** The text of `--machine`. */
   readonly machineName?: string;

@@ -59,6 +59,8 @@ export const groupShape = v.object({
   layout: v.nullable(layoutShape),
   /** The evidence of existing data despite which the group was founded empty (decisions/empty-start-guard.ts). */
   signs: v.optional(v.array(dataEvidenceShape)),
+  /** When the group was founded, by its founder's clock. Absent if it was founded with data, or with `--ephemeral`. */
+  foundedEmptyAtMs: v.optional(count),
 });
 export type Group = Shaped<typeof groupShape>;
 export type GroupSize = Group['size'];
@@ -318,7 +320,7 @@ export const reportShape = v.object({
    * served before.
    */
   isEphemeral: flag,
-  /** The datasets expected by the sidecars that refuse this group. */
+  /** The datasets expected by the sidecars that refuse this group, or that would refuse a new one. */
   awaitedDatasets: v.optional(v.array(hex)),
   /**
    * Before the group is formed: the digest of all members' run ids, once this member has reached them all and agrees to found the group.

@@ -116,6 +116,8 @@ export const requestShape = v.object({
   waits: v.optional(latenciesShape),
   /** From a sidecar that refuses the receiver's group: the dataset that it has served. */
   expectedDataset: v.optional(hex),
+  /** From any sidecar: the dataset that it has served, and the member that it means, because that address may belong to another one now. */
+  served: v.optional(v.object({ dataset: hex, member: memberName })),
   subscribes: v.optional(v.picklist(TOPICS)),
   /** Subscribes to the machine heartbeat. */
   wantsPulse: v.optional(v.boolean()),

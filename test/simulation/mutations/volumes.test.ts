@@ -1,6 +1,8 @@
 /** Faults in the rules that keep an empty, older or cloned dataset from standing in for the real one. */
 import { ManagedDatasetIdentity } from '../../../src/instance/administration/managed-dataset-identity.js';
 import { VolumeRollbackDetector } from '../../../src/member/admission/volume-rollback-detector.js';
+import { DatasetIdentityController } from '../../../src/member/controllers/dataset-identity-controller.js';
+import { MarkerFile } from '../../../src/member/directory/marker-file.js';
 import { MemberDirectory } from '../../../src/member/directory/member-directory.js';
 import { SidecarDatasetFile } from '../../../src/member/directory/sidecar-dataset-file.js';
 import { SidecarProxy } from '../../../src/member/sidecar-proxy.js';
@@ -17,15 +19,27 @@ import { testMutationsWith } from './mutation.js';
 import { overwrite, patch, patchGetter, wrapGetter } from './patch.js';
 
 const planOf =
-  (step: VolumeStep, hasBackup = false) =>
-  (seed: string): VolumePlan => ({ seed, hasBackup, steps: [step] });
+  (step: VolumeStep, evidence: VolumePlan['evidence'] = 'sidecar') =>
+  (seed: string): VolumePlan => ({ seed, evidence, steps: [step] });
 const UNMOUNTED = 'boot without volumes, and mount them again';
 
 testMutationsWith(runVolumePlan, [
   {
     name: 'an empty group serves although its backup location has data',
     apply: () => patch(ManagedDatasetIdentity, 'refusal', () => () => null),
-    plan: planOf(UNMOUNTED, true),
+    plan: planOf(UNMOUNTED, 'backup'),
+    rules: ['known-dataset'],
+  },
+  {
+    name: 'an empty group serves its own clients although a sidecar has served another dataset',
+    apply: () => patchGetter(DatasetIdentityController, 'awaitedDatasets', () => []),
+    plan: planOf(UNMOUNTED),
+    rules: ['known-dataset'],
+  },
+  {
+    name: 'a member does not remember its group outside its volume',
+    apply: () => patch(MarkerFile, 'remember', () => () => undefined),
+    plan: planOf(UNMOUNTED, 'marker'),
     rules: ['known-dataset'],
   },
   {

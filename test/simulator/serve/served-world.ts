@@ -60,6 +60,7 @@ export interface ServedOptions {
   readonly externalReplicaLogin?: MemberSettings['externalReplicaLogin'];
   readonly refusesWhenCutOff?: boolean;
   readonly isEphemeral?: boolean;
+  readonly markerFile?: string;
   /** What the member's backup location shows. */
   readonly backupEvidence?: DataEvidence;
   /** `--maxmemory` */
@@ -367,6 +368,7 @@ export class ServedWorld {
       self: parseMemberName(options.self ?? host),
       machineAddresses: [process.host.address],
       directory: DIRECTORY,
+      markerFile: options.markerFile,
       isOpenToClients: options.isOpenToClients,
       isDiscoveryOpen: options.isDiscoveryOpen,
       externalReplicaLogin: options.externalReplicaLogin,

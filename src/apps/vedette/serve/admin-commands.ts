@@ -34,7 +34,7 @@ export async function startEmpty(
   const { group, identity } = await untilReport(access, member, ({ isReady }) => isReady);
   screen.line(
     isWithheld(group, identity)
-      ? `The group has formed without those files, but still waits because of its backup location. See \`vedette status ${member}\`.`
+      ? `The group has formed without those files, but still waits because of other evidence of data. See \`vedette status ${member}\`.`
       : 'The group serves clients now, without the other data. No file or backup was deleted.',
   );
 }

@@ -139,7 +139,7 @@ export function addGroupCommands(
 
   add(
     'start-empty',
-    'let a new, empty group serve although a backup or a file shows other data',
+    'let a new, empty group serve although a backup, a file or a sidecar shows other data',
     async (connect) => {
       const { startEmpty } = await import('./admin-commands.js');
       const { access, member } = await connect();

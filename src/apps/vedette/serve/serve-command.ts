@@ -81,7 +81,7 @@ export function addServeCommand(
     if (typeof flags.cluster === 'object')
       command.error('error: --cluster takes an address only with --proxy-only');
     const { serve } = await import('./serve.js');
-    onStatus(await serve(platform, withoutUrls(flags)));
+    onStatus(await serve(platform, withoutUrls(flags), command.getOptionValueSource('dir') !== 'default'));
   });
 }
 
@@ -142,7 +142,13 @@ function optionGroups(proxyOptions: readonly Option[]): Record<string, Option[]>
       ),
     ],
     'Data:': [
-      new Option('--dir <directory>', "this member's data directory").default(DEFAULT_DIRECTORY),
+      new Option('--dir <directory>', "this member's data directory; required with several members").default(
+        DEFAULT_DIRECTORY,
+      ),
+      new Option(
+        '--marker-file <file>',
+        'a file outside the data volume in which the member remembers its group, so that an empty one cannot replace it unnoticed',
+      ),
       new Option(
         '--maxmemory <size>',
         'the memory limit for all data of this member, such as 2gb, or 0 for none (default: about half of the memory)',

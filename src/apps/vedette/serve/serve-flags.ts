@@ -6,6 +6,7 @@ export interface ServeFlags extends ProxyFlags {
   readonly self?: string;
   readonly port: number;
   readonly config?: string;
+  readonly markerFile?: string;
   readonly maxmemory?: number;
   readonly shards?: number;
   readonly zone?: string;

@@ -38,7 +38,11 @@ import { checkUserLines } from './acl-user-check.js';
 const LOCK_RETRY_MS = 200;
 
 /** @throws ServeError, TlsFileError, PasswordFileError */
-export async function serve(platform: Platform, flags: ServeFlags): Promise<number> {
+export async function serve(
+  platform: Platform,
+  flags: ServeFlags,
+  isDirectoryGiven: boolean,
+): Promise<number> {
   keepFilesPrivate();
   const list = listOf(platform, flags);
   const machine = new LocalMachine(platform, flags);
@@ -55,6 +59,7 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   const tokens = metricsTokens(platform, flags, log);
   const { promise: ended, resolve: onEnd } = Promise.withResolvers<ServeError | null>();
   const settings = memberSettings(machine, flags, access, self);
+  if (list.names.length > 1 && !isDirectoryGiven) throw missingDirectory(platform.disk, settings.directory);
   await checkUserLines(machine, settings);
   await lockDataDirectory(platform, settings.directory, log);
   for (const host of bindHosts)
@@ -87,6 +92,18 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
   if (error !== null) throw error;
   log.notice('Stopped.');
   return 0;
+}
+
+/** The default is relative, so members that start in another working directory would form a new, empty group. */
+function missingDirectory(disk: Disk, defaultDirectory: string): ServeError {
+  const example =
+    savedName(disk, defaultDirectory) === null
+      ? 'such as --dir /var/lib/vedette'
+      : `and one has its data here: --dir ${defaultDirectory}`;
+  return new ServeError(
+    'BAD_SETTING',
+    `a group of several members needs a data directory for each, ${example}`,
+  );
 }
 
 async function backupOf(

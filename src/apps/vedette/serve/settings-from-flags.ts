@@ -186,6 +186,7 @@ export function memberSettings(
     self,
     machineAddresses: machineAddressesOf(access),
     directory: absolute(flags.dir),
+    markerFile: flags.markerFile && absolute(flags.markerFile),
     zone: flags.zone ?? flags.machine ?? '',
     machineName: flags.machine,
     isOpenToClients: flags.clientsWithoutPassword,

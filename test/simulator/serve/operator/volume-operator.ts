@@ -30,8 +30,8 @@ export type VolumeStep = (typeof VOLUME_STEPS)[number];
 export interface VolumePlan {
   readonly seed: string;
   readonly shardCount?: number;
-  /** The members have `--backup`. Without it only the sidecar knows the former group. */
-  readonly hasBackup: boolean;
+  /** What knows the former group when the members start without their volumes. Except with `sidecar`, the sidecar is down then. */
+  readonly evidence: 'backup' | 'marker' | 'sidecar';
   readonly steps: readonly VolumeStep[];
 }
 
@@ -40,7 +40,7 @@ export function drawVolumePlan(seed: string): VolumePlan {
   return {
     seed,
     shardCount: oneOf(random, [undefined, undefined, 1]),
-    hasBackup: random.chance(0.5),
+    evidence: oneOf(random, ['backup', 'marker', 'sidecar'] as const),
     steps: Array.from({ length: 3 }, () => oneOf(random, VOLUME_STEPS)),
   };
 }
@@ -70,7 +70,11 @@ class VolumeOperator {
   constructor(private readonly plan: VolumePlan) {
     this.random = new SeededRandom(`volumes/${plan.seed}/steps`);
     this.world = new ServedWorld({ seed: plan.seed });
-    this.options = { members: MEMBERS, shardCount: plan.shardCount };
+    this.options = {
+      members: MEMBERS,
+      shardCount: plan.shardCount,
+      markerFile: plan.evidence === 'marker' ? '/marker.json' : undefined,
+    };
     this.checker = new KnownDataset(this.world);
     this.startSidecar();
     this.start(MEMBERS);
@@ -96,7 +100,7 @@ class VolumeOperator {
       this.checker.excuseAll();
       this.world.adminCommand(
         oneOf(this.random, MEMBERS),
-        this.plan.hasBackup ? 'start-empty' : 'adopt-sidecars',
+        this.plan.evidence === 'sidecar' && this.random.chance(0.5) ? 'adopt-sidecars' : 'start-empty',
       );
     },
     'roll one volume back while the master is down': () => {
@@ -180,10 +184,21 @@ class VolumeOperator {
       origin: originOf(label),
     };
     for (const host of MEMBERS) world.loseDisk(host);
-    if (this.random.chance(0.5)) this.steps['restart the sidecar']();
-    this.start(MEMBERS, plan.hasBackup ? backupEvidence : undefined);
+    if (plan.evidence !== 'sidecar') world.virtualWorld.host(SIDECAR).powerLoss();
+    else if (this.random.chance(0.5)) this.steps['restart the sidecar']();
+    this.start(MEMBERS, plan.evidence === 'backup' ? backupEvidence : undefined);
     world.advance(SETTLE_MS);
-    for (const host of plan.hasBackup ? [SIDECAR, ...MEMBERS] : [SIDECAR]) checker.probe(host);
+    for (const host of MEMBERS) checker.probe(host);
+    if (plan.evidence !== 'sidecar') this.startSidecar();
+    world.advance(SETTLE_MS);
+    checker.probe(SIDECAR);
+    // The evidence must outlast its source.
+    if (plan.evidence !== 'sidecar' || this.random.chance(0.5)) return;
+    world.virtualWorld.host(SIDECAR).powerLoss();
+    this.stop(MEMBERS);
+    this.start(MEMBERS);
+    for (const host of MEMBERS) checker.probe(host);
+    this.startSidecar();
   }
 
   private startSidecar(): void {

@@ -62,9 +62,9 @@ describe.each<[string, ServedOptions, number | undefined]>([
     expect(call(world, 'app', 'INCR', 'n')).toBe(1);
     for (const host of THREE.members) world.loseDisk(host);
     formed(configured, world);
-    expect(world.holdsWithin(() => world.conditionsOf('a').join().includes('Sidecars refuse'), 15_000)).toBe(
-      true,
-    );
+    expect(
+      world.holdsWithin(() => world.conditionsOf('a').join().includes('A sidecar has served'), 15_000),
+    ).toBe(true);
     expect(world.holdsWithin(() => front.proxy.isReady, 5000)).toBe(false);
     expect(world.adminCommand('a', 'adopt-sidecars')).toBeNull();
     world.until(() => front.proxy.isReady, LIMIT_MS);

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { infoFields } from '../../../../src/client/info.js';
 import type { DataEvidence } from '../../../../src/member/model/dataset-identity.js';
+import { NEW_GROUP_MS } from '../../../../src/member/timeouts.js';
 import { compareDatasets } from '../../../../src/replication/dataset/dataset-comparison.js';
 import type { DatasetIdentity } from '../../../../src/replication/dataset/identity.js';
 import { identityInInfo } from '../../../../src/replication/dataset/info-fields.js';
@@ -234,10 +235,93 @@ describe('an empty group', () => {
     const front = world.startSidecarProxy('app', THREE, { directory: '/' });
     world.advance(15_000);
     expect([front.isReady, attempt(world, 'app', 'GET', 'n')]).toEqual([false, NO_REPLY]);
-    expect((await vedette(world, 'status a')).output).toMatch(/^AT RISK: Sidecars refuse.* adopt-sidecars a/);
-    expect((await vedette(world, 'group adopt-sidecars a')).status).toBe(0);
+    expect(attempt(world, 'b', 'INCR', 'n')).toBe('WITHHELD');
+    expect((await vedette(world, 'status a')).output).toMatch(/^DOWN.*A sidecar has served.* start-empty a/);
+    expect((await vedette(world, 'group start-empty a')).status).toBe(0);
     expect(call(world, 'app', 'INCR', 'n')).toBe(1);
     expect((await vedette(world, 'status a')).output).toMatch(/^HEALTHY/);
+  });
+
+  test.each([
+    ['', THREE],
+    ['with shards', { ...THREE, shardCount: 2 }],
+  ])('%s gives no first reply while a sidecar runs whose user it has lost too', (_kind, options) => {
+    const world = formed(options);
+    call(world, 'a', 'ACL', 'SETUSER', 'sidecar', 'on', '>word', '~*', '&*', '+@all');
+    const front = world.startSidecarProxy('app', THREE, { username: 'sidecar', passwords: () => ['word'] });
+    world.until(() => front.isReady, LIMIT_MS);
+    for (const host of options.members) world.kill(host);
+    world.advance(500);
+    for (const host of options.members) world.loseDisk(host);
+    formed(options, world);
+    expect(options.members.map((host) => attempt(world, host, 'INCR', 'n'))).toEqual(
+      Array(3).fill('WITHHELD'),
+    );
+  });
+
+  test('is withheld from Sentinel clients, which get no data from the master that it names', () => {
+    const world = formed();
+    world.startSidecarProxy('app', THREE);
+    expect(call(world, 'app', 'INCR', 'n')).toBe(1);
+    bootWithoutVolumes(world, THREE);
+    const sentinel = connect(world, 'b', 26379);
+    sentinel('AUTH', PASSWORD);
+    const [host, port] = sentinel('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster') as string[];
+    const master = connect(world, host, Number(port));
+    expect([master('AUTH', PASSWORD), master('INCR', 'n')]).toEqual(['OK', 'WITHHELD']);
+  });
+
+  test.each([
+    ['is withheld for a sidecar that returns in its first hour', 60_000, 'WITHHELD', /^DOWN/],
+    [
+      'keeps serving when a sidecar returns later',
+      NEW_GROUP_MS,
+      2,
+      /AT RISK: Sidecars refuse.* adopt-sidecars a/,
+    ],
+  ])('%s', async (_title, absenceMs, reply, status) => {
+    const world = formed(ONE);
+    world.startSidecarProxy('app', ONE, { directory: '/' });
+    expect(call(world, 'app', 'INCR', 'n')).toBe(1);
+    world.virtualWorld.host('app').powerLoss();
+    bootWithoutVolumes(world, ONE);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+    stop(world, 'a');
+    world.advance(absenceMs);
+    start(world, 'a');
+    world.startSidecarProxy('app', ONE, { directory: '/' });
+    world.advance(2000);
+    expect(attempt(world, 'a', 'INCR', 'n')).toBe(reply);
+    expect((await vedette(world, 'status a')).output).toMatch(status);
+    expect((await vedette(world, 'group adopt-sidecars a')).status).toBe(0);
+    world.advance(1000);
+    expect(call(world, 'app', 'GET', 'n')).toBe(reply === 2 ? '2' : '1');
+  });
+
+  test('is withheld by a marker file, which neither a first start nor one replaced volume notices', async () => {
+    const options = { ...THREE, markerFile: '/marker.json' };
+    const world = formed(options);
+    expect(call(world, 'a', 'INCR', 'n')).toBe(1);
+    world.loseDisk('b');
+    start(world, 'b');
+    expect(call(world, 'b', 'INCR', 'n')).toBe(2);
+    bootWithoutVolumes(world, options);
+    expect(attempt(world, 'c', 'INCR', 'n')).toBe('WITHHELD');
+    expect((await vedette(world, 'status a')).output).toMatch(/^DOWN.*\/marker\.json.* start-empty a/);
+    expect((await vedette(world, 'group start-empty a')).status).toBe(0);
+    world.advance(1000);
+    expect(call(world, 'c', 'INCR', 'n')).toBe(1);
+    expect(diskOf(world, 'b').text('/marker.json')).toContain(identityAt(world, 'b').label?.id);
+  });
+
+  test('is withheld by a marker file of a deployment tool, and leaves that file alone', () => {
+    const world = new ServedWorld();
+    diskOf(world, 'a').put('/formed', 'yes');
+    formed({ ...ONE, markerFile: '/formed' }, world);
+    expect(attempt(world, 'a', 'INCR', 'n')).toBe('WITHHELD');
+    expect(world.adminCommand('a', 'start-empty')).toBeNull();
+    world.advance(1000);
+    expect([call(world, 'a', 'INCR', 'n'), diskOf(world, 'a').text('/formed')]).toEqual([1, 'yes']);
   });
 
   test.each(['old.rdb', 'appendonly.aof.1.incr.aof', 'volume/appendonlydir/appendonly.aof.2.base.rdb'])(
