@@ -22,7 +22,7 @@ testMutationsWith(runEmptyServers, [
   {
     name: 'a running replica with the data comes too late for the first replies of two empty servers',
     apply: () => patchGetter(DataLossGuard, 'defendsData', () => false),
-    plan: (seed) => ({
+    plan: (seed): EmptyServersPlan => ({
       seed: Number(seed.split('-')[1]),
       shape: 'directed',
       delayMs: null,

@@ -5,8 +5,10 @@
  * If more nodes have lost their data together than the group tolerates, only the writes that another server of the group still has are
  * required, unless they have been in another shard since. No write is required of a master for which the operator has accepted a loss.
  *
- * Under `vedette serve` only the writes of serve/excused-losses.ts may be missing.
+ * Under `vedette serve` only the writes of serve/excused-losses.ts may be missing. A withheld group has a master, so that it can be
+ * restored. That master is judged as soon as it is released, or acknowledges a client's write.
  */
+import { DATASET_DIRECTIVE } from '../../../src/instance/administration/managed-dataset-identity.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import { keySlot } from '../../../src/base/resp/key-slot.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
@@ -48,7 +50,7 @@ export function checkDurableWrites(scene: Scene): void {
   scene.on('turn', (member, service) => {
     if (!scene.isBuilt) return;
     const { record, servesAlone } = service.replication.group;
-    if (record === null || servesAlone || !isLeading(service)) return;
+    if (record === null || servesAlone || !isLeading(service) || isWithheld(service)) return;
     const term = `${processName(member)} ${record.term.number}`;
     if (checked.has(term)) return;
     checked.add(term);
@@ -67,6 +69,10 @@ export function checkDurableWrites(scene: Scene): void {
     // Every shard or group has one master, and the members agree on it.
     for (const { member, service } of scene.dataServers) if (isMaster(service)) check(member, service);
   });
+}
+
+function isWithheld({ server }: DataService): boolean {
+  return server.config.values[DATASET_DIRECTIVE].includes('"isWithheld":true');
 }
 
 function missingAt(scene: Scene, { server, cluster }: DataService): Write[] {

@@ -4,7 +4,7 @@
  * - `accept-loss` names "the last writes": those that the promoted server lacks, or that a rival master acknowledges later. The
  *   old keys, which every replica had before the first fault, are never among them.
  * - Its line "all keys of slots RANGES" names every write to those slots, and "all keys are lost" every write.
- * - `restore --replace` names all data, unless it says that the target is unchanged.
+ * - `restore --replace` names all data, unless it says that the target is unchanged. So does `group start-empty`.
  */
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
 import type { Command } from '../../commands/command-line.js';
@@ -54,7 +54,7 @@ export class AcceptedLosses {
   }
 
   private recordCommand(command: Command): void {
-    if (!command.args.some((word) => word === 'accept-loss' || word === '--replace')) return;
+    if (!command.args.some((word) => ['accept-loss', 'start-empty', '--replace'].includes(word))) return;
     const entry = { command, endMs: Infinity };
     this.commands.push(entry);
     const recordExit = (status: number | null): void => {
@@ -87,6 +87,7 @@ export function isInRanges(key: string, ranges: readonly string[]): boolean {
 }
 
 function namesLossOf({ args, output }: Command, { key }: Write): boolean {
+  if (args.includes('start-empty')) return true;
   if (args.includes('--replace')) return !output.includes('The target is unchanged');
   return output.includes('all keys are lost') || isInRanges(key, lostRangesIn(output));
 }
