@@ -125,7 +125,8 @@ export class DataLossGuard {
 
   /** Empty servers of such a group can form a new one, and its state machine has the window (failover/durable/empty-start.ts). */
   private get isManuallyDurable(): boolean {
-    const { administration, config } = this.context.server;
+    const { config } = this.context.server;
+    const { administration } = this.context.server.ports;
     return administration === null && config.values['min-replicas-to-acknowledge'] > 0;
   }
 
