@@ -127,7 +127,7 @@ export class DataLossGuard {
   private get isManuallyDurable(): boolean {
     const { config } = this.context.server;
     const { administration } = this.context.server.ports;
-    return administration === null && config.values['min-replicas-to-acknowledge'] > 0;
+    return administration === null && config.isDurable;
   }
 
   /** A master stays in its group for as long as it keeps a backlog for replicas that are away. */
