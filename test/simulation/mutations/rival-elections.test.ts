@@ -6,6 +6,7 @@ import { VoteLedger } from '../../../src/failover/vote-ledger.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { at, clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
+import { FailoverVoter } from '../../../src/cluster/failover-voter.js';
 import { testMutations } from './mutation.js';
 import { all, patch, type Patch } from './patch.js';
 
@@ -126,5 +127,31 @@ testMutations([
       ),
     timings: 3,
     rules: ['election-majority'],
+  },
+  {
+    name: 'a master grants a repeated request against a master that has recovered',
+    apply: () =>
+      patch(
+        FailoverVoter,
+        'handleRequest',
+        (original) =>
+          function (this: FailoverVoter, candidate, header) {
+            original.call(this, candidate, { ...header, isRepeated: false });
+          },
+      ),
+    // The first requests are lost with their connections. By the next one the voters hear m1 again, and its replica does not.
+    plan: (seed) =>
+      clusterScenario(
+        seed,
+        [
+          at(1000, 1100, { kind: 'kill', target: 'm1' }),
+          at(1000, 4000, { kind: 'partition', left: ['m1'], right: ['r1-1'] }),
+          at(1900, 700, { kind: 'slow-link', left: ['r1-1'], right: ['m2', 'm3'], minMs: 300, maxMs: 300 }),
+          at(2600, 0, { kind: 'cut', left: ['r1-1'], right: ['m2', 'm3'] }),
+        ],
+        { electionDelay: 'fast' },
+      ),
+    timings: 3,
+    rules: ['recovered-master'],
   },
 ]);

@@ -42,6 +42,7 @@ import { checkOneWriter } from './one-writer.js';
 import { checkReplicationSource } from './replication-source.js';
 import { checkPlannedFailover } from './planned-failover.js';
 import { checkQuickCorrection } from './quick-correction.js';
+import { checkRecoveredMaster } from './recovered-master.js';
 import { checkRecovery } from './recovery.js';
 import { checkRecoveryFromLog } from './recovery-from-log.js';
 import { checkRecoveryFromSnapshot } from './recovery-from-snapshot.js';
@@ -83,6 +84,7 @@ export function installCheckers(scene: Scene): void {
   checkBestReplica(scene);
   checkLostReplica(scene);
   checkBestClusterReplica(scene);
+  checkRecoveredMaster(scene);
   checkConfigEpochs(scene);
   checkSlotOwners(scene);
   checkOneServingShard(scene);

@@ -47,7 +47,7 @@ export interface ClusterTopologySettings extends TopologySettings {
 export const BUS_PORT_DISTANCE = 10_000;
 const NODE_TIMEOUT_MS = 1000;
 const NODE_TIMEOUT = 'cluster-node-timeout';
-const FAST_SETTINGS = { 'cluster-down-when-refused': 'yes', 'cluster-election-delay': 'fast' };
+const FAST_SETTINGS = { 'cluster-down-when-refused': 'yes' };
 const BUS_PROTECTION = 'cluster-bus-port-protected-mode';
 const REDIS_NODE_TIMEOUT_MS = 15_000;
 /**
