@@ -38,7 +38,7 @@ const CHANGE = [
   ...within(
     'unit/operations/monitoring',
     'load/workload-reader',
-    'model/findings/clock-skew model/findings/low-disk-space',
+    'model/rules/machines.clocks model/rules/machines.disks',
   ),
 ];
 

@@ -1,7 +1,7 @@
 /** Collects the steps of `vedette status --harden` as shell commands, and then those that save their changes. Pure. */
 import { enumerated } from '../../../base/text/format.js';
 import { line } from '../model/advice/step.js';
-import { addressesOf } from '../model/findings/rule.js';
+import { addressesOf } from '../model/topology.js';
 import { compareAddresses, type Peer } from '../model/topology.js';
 import { splitAddress } from '../../../client/printable-text.js';
 

@@ -1,7 +1,7 @@
 /** Asks the servers of a survey for the remaining facts, and plans the steps of `vedette status --harden`. */
 import { enumerated } from '../../../base/text/format.js';
 import { topologyOf } from '../model/assess-topology.js';
-import { addressesOf, allServers, serversOf } from '../model/findings/rule.js';
+import { addressesOf, allServers, serversOf } from '../model/topology.js';
 import type { Finding, Status } from '../model/status.js';
 import { settingOf, type Group, type Peer, type Server } from '../model/topology.js';
 import type { TopologySurvey } from '../reading/topology-survey.js';

@@ -9,7 +9,7 @@ import { formatDuration } from '../../../base/text/format.js';
 import { refusesConfig } from '../model/advice/advice-writer.js';
 import { line } from '../model/advice/step.js';
 import { isolatedWritesMs } from '../model/data-loss-exposure.js';
-import { allServers } from '../model/findings/rule.js';
+import { allServers } from '../model/topology.js';
 import { viewOf } from '../model/sentinel-views.js';
 import {
   isVedette,

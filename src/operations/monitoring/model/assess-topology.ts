@@ -1,42 +1,89 @@
 /**
- * Builds the model of a topology from the responses of its instances, in three steps: what was observed (`facts/`), what that means
- * (`findings/`, `diagnoses/`, `causes/`), and what to do (`advice/`). Pure.
+ * Builds the status from the responses of the instances, and under `vedette serve` from the reports of the members. Pure.
+ *
+ * These are joined into one topology, and each group gets the verdict on its failover. Then the rules of rules/registry.ts run, and
+ * what they find is folded into root causes. The most severe finding decides the health.
  */
 import type { Readings } from '../reading/instance-responses.js';
 import { AdviceWriter } from './advice/advice-writer.js';
-import { absentInstances } from './causes/down-instances.js';
-import { causesOf, rootsIn } from './causes/root-causes.js';
-import { availabilitySummaryOf } from './causes/availability-summary.js';
+import { availabilityOf, summaryOf } from './availability-summary.js';
 import { clusterTopology } from './cluster-topology.js';
-import { unsavedData } from './diagnoses/data-loss-guard-blocks.js';
-import { DIAGNOSES } from './diagnoses/diagnoses.js';
-import { withResyncWarnings } from './diagnoses/resync-data-loss-warnings.js';
+import { consistencyOf } from './consistency-check-results.js';
 import { exposureOf } from './data-loss-exposure.js';
-import { COMMON_RULES, MANUAL_RULES, STANDALONE_RULES } from './findings/findings.js';
-import { assessmentContextOf, statusOf } from './shared-assessment-steps.js';
+import { judge } from './failover-verdict.js';
+import { GroupAdviceWriter } from './managed/group-advice-writer.js';
+import { rowsOf } from './managed/member-rows.js';
+import { isGroupContext, Members, type GroupContext } from './managed/members.js';
+import { managedTopology, withReports } from './managed/topology.js';
+import { rescuedFilesOf } from './rescued-files.js';
+import { causesOf, findingsFrom, gravestOf, rootsIn } from './root-causes.js';
+import { withResyncWarnings } from './rules/data-loss.js';
+import { withChangedSettings } from './rules/members/changed-settings.js';
+import { backupOf } from './rules/members/data.js';
+import { migrationStatus } from './rules/outages.js';
+import { applyRules } from './rules/registry.js';
+import type { AssessmentContext } from './rules/rule.js';
 import { sentinelTopology } from './sentinel-topology.js';
-import { assessGroup } from './managed/assess-group.js';
+import { membersOf } from './status-table-rows.js';
 import type { Status } from './status.js';
-import { nameAt, type Topology } from './topology.js';
 import { rememberedTopology, standaloneTopology } from './topology-without-sentinels.js';
+import { addressesOf, nameAt, type Topology } from './topology.js';
 
 /** @param cli the start of a vedette-cli command line for these instances, with their TLS options */
 export function assess(readings: Readings, cli: readonly string[]): Status {
-  if (readings.group !== undefined) return assessGroup(readings.group, readings, cli);
-  const context = assessmentContextOf(readings, topologyOf(readings), new AdviceWriter(cli, readings));
-  const rules =
-    readings.mode === 'standalone'
-      ? [...STANDALONE_RULES, unsavedData]
-      : [...COMMON_RULES, ...MANUAL_RULES, ...DIAGNOSES];
-  const observations = withResyncWarnings(
-    rules.flatMap((rule) => [...rule(context)]),
-    context,
-  );
-  const causes = causesOf(rootsIn(context, observations, absentInstances(context)), nameAt);
-  const status = statusOf(context, observations, causes, (health) =>
-    availabilitySummaryOf(context, health, causes),
-  );
-  return { ...status, exposure: status.health === 'healthy' ? exposureOf(context) : undefined };
+  const context = contextOf(readings, cli);
+  const managed = isGroupContext(context) ? context : undefined;
+  const nameOf = (address: string): string => managed?.members.nameOf(address) ?? nameAt(address);
+  const observations = withResyncWarnings(applyRules(context), context);
+  const roots = rootsIn(observations);
+  const causes = causesOf(managed ? withChangedSettings(roots, managed) : roots, nameOf);
+  const findings = findingsFrom(observations);
+  const severity = gravestOf(findings);
+  const health = severity === 'advice' ? 'healthy' : severity;
+  const members = membersOf(context.topology);
+  const migration = migrationStatus(context.groups);
+  const { mode, timeMs, group } = readings;
+  return {
+    mode,
+    timeMs,
+    health,
+    summary: summaryOf(health, context.groups, findings),
+    members,
+    groups: context.groups.map(
+      ({ name, ownedSlots, isNamedShard, master, replicas, limits, votes, verdict }) => ({
+        name,
+        slotCount: isNamedShard === true ? ownedSlots : undefined,
+        master: master.address,
+        replicas: addressesOf(replicas),
+        isDurable: limits.membersOnly,
+        voters: votes,
+        forecast: verdict.text,
+        verdict,
+        consistency: consistencyOf({ master, replicas }, timeMs, group?.layout ? nameOf : undefined),
+      }),
+    ),
+    findings,
+    causes,
+    outlook:
+      migration !== undefined && health !== 'down' ? migration.text : availabilityOf(context, health, causes),
+    migration,
+    rescuedFiles: rescuedFilesOf(context),
+    exposure: health === 'healthy' && managed === undefined ? exposureOf(context) : undefined,
+    served: managed && rowsOf(managed, members),
+    backup: managed && backupOf(managed),
+  };
+}
+
+function contextOf(probes: Readings, cli: readonly string[]): AssessmentContext | GroupContext {
+  const { group } = probes;
+  const readings = group === undefined ? probes : withReports(probes, group);
+  const topology = group === undefined ? topologyOf(readings) : managedTopology(group, readings);
+  const groups = topology.groups.map((each) => ({ ...each, ...judge(each, readings.timeMs) }));
+  if (group === undefined)
+    return { readings, topology, groups, adviceWriter: new AdviceWriter(cli, readings) };
+  const members = new Members(group, topology);
+  const adviceWriter = new GroupAdviceWriter(cli, readings, topology, group, members);
+  return { readings, topology, groups, adviceWriter, group, members };
 }
 
 export function topologyOf(readings: Readings): Topology {

@@ -1,12 +1,12 @@
 /** Predicts the election among the replicas of a master in a cluster. Each replica decides by its own settings and links. Pure. */
-import {
-  rankReplicas,
-  refusalOf,
-  describeRefusal,
-  type ReplicaFacts,
-} from '../../../failover/replica-ranking.js';
 import { counted } from '../../../base/text/format.js';
 import { numberIn } from '../../../client/printable-text.js';
+import {
+  describeRefusal,
+  rankReplicas,
+  refusalOf,
+  type ReplicaFacts,
+} from '../../../failover/replica-ranking.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import {
   fileCheck,

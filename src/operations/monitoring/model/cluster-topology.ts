@@ -1,14 +1,14 @@
 /** Puts the views of all nodes of a cluster together. Pure. */
-import { formatAddress } from '../../../client/address.js';
-import { rangesOf, rangeText, slotCountIn, type NodeView } from '../../../client/cluster-nodes.js';
 import { maxOf } from '../../../base/platform/arrays.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { listed } from '../../../base/text/format.js';
+import { formatAddress } from '../../../client/address.js';
+import { rangesOf, rangeText, slotCountIn, type NodeView } from '../../../client/cluster-nodes.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import {
   isResponding,
-  type InstanceResponse,
   type ClusterView,
+  type InstanceResponse,
   type Reading,
   type Readings,
 } from '../reading/instance-responses.js';
@@ -16,12 +16,13 @@ import { CLUSTER_DEFAULTS } from './cluster-election-prediction.js';
 import { isAfterStart, lostMsOf } from './last-contact.js';
 import { candidateOf } from './replica-ranking-inputs.js';
 import {
-  responsesById,
-  mostCommon,
   compareAddresses,
   isVedette,
+  limitsOf,
+  mostCommon,
   nameAt,
   numberSetting,
+  responsesById,
   settingOf,
   type Candidate,
   type Group,
@@ -234,17 +235,12 @@ function shard(master: Node, nodes: readonly Node[], masters: readonly Node[]): 
   return {
     master,
     replicas,
-    limits: {
-      maxSilentMs: Infinity,
-      maxInfoAgeMs: Infinity,
-      // Each replica has a limit of its own.
-      maxMasterLinkDownMs: Infinity,
-      membersOnly: isDurable,
-    },
-    outage: master.info.get('cluster_state') === 'fail' ? 'it replies CLUSTERDOWN' : null,
+    // Each replica has a limit of its own for the age of its link.
+    limits: limitsOf([master, ...nodes]),
+    outage: master.info.get('cluster_state') === 'fail' ? 'it replies CLUSTERDOWN' : undefined,
     electors: electsAlone ? 'servers' : 'masters',
     voters: electsAlone ? [master, ...replicas] : masters,
-    suspicion: master.isSuspected ? 'most voters do not reach it' : null,
+    suspicion: master.isSuspected ? 'most voters do not reach it' : undefined,
     takesMs: timeoutMs + failoverMs,
     takesAfterExitMs:
       failoverMs + (settingOf(deciding, 'cluster-down-when-refused') === 'yes' ? 0 : timeoutMs),

@@ -1,7 +1,7 @@
 /** Says what a crash and a partition would cost the healthy groups that replicate asynchronously. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
 import { formatDuration } from '../../../base/text/format.js';
-import type { AssessmentContext } from './findings/rule.js';
+import type { AssessmentContext } from './rules/rule.js';
 import { numberSetting, type Group } from './topology.js';
 
 /** Uses the worst figures of all groups. Undefined if all groups are durable, or have no failover. */

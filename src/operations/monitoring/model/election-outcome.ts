@@ -1,14 +1,14 @@
 /** The outcome of a failover after the loss of some instances, as the files *-election.ts predict it. */
+import { counted, listed } from '../../../base/text/format.js';
 import { isSuspected } from '../../../client/cluster-nodes.js';
+import { numberIn } from '../../../client/printable-text.js';
 import type { CheckResult } from '../../../failover/failover-checks.js';
 import { describeRefusal, type Ranking } from '../../../failover/replica-ranking.js';
-import { numberIn } from '../../../client/printable-text.js';
-import { counted, listed } from '../../../base/text/format.js';
+import { wouldWin } from './election-simulation.js';
 import { busLink } from './facts/links.js';
 import { replicaLogin } from './facts/logins.js';
 import type { GroupStatus, Verdict } from './status.js';
 import { isVedette, settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
-import { wouldWin } from './election-simulation.js';
 
 /** Something that this program could not find out. */
 export interface Doubt {

@@ -2,10 +2,10 @@
  * Applies a durable group's election rule to a hypothetical election. INFO has only the numbers of the group's record, so the voters are
  * anonymous. Pure.
  */
-import type { VoterStatus } from '../../../failover/durable/voter-status.js';
-import type { GroupRecord } from '../../../failover/durable/membership-record.js';
 import { decideElection } from '../../../failover/durable/election-rule.js';
+import type { GroupRecord } from '../../../failover/durable/membership-record.js';
 import { NO_MEMBER, NO_TERM, type MemberId } from '../../../failover/durable/term.js';
+import type { VoterStatus } from '../../../failover/durable/voter-status.js';
 
 export interface Turnout {
   readonly voters: number;

@@ -2,19 +2,29 @@
 import { INTERNAL_USER_PREFIX } from '../../../base/resp/well-known-names.js';
 import { enumerated, formatDuration } from '../../../base/text/format.js';
 import { numberIn } from '../../../client/printable-text.js';
+import { PASSWORD, type AdviceWriter } from './advice/advice-writer.js';
+import { advice, withSentence, type Step } from './advice/step.js';
 import { certificateExpiries } from './certificate-expiry.js';
 import { fileProblem, followersOf, linkCheck, type Doubt, type Election } from './election-outcome.js';
 import type { Fact } from './facts/observed-fact.js';
-import { causedByInstance, causedByFaulty, type FindingRef } from './findings/rule.js';
-import { PASSWORD, type AdviceWriter } from './advice/advice-writer.js';
-import { advice, withSentence, type Step } from './advice/step.js';
 import { isGettingData } from './replica-ranking-inputs.js';
-import type { FindingCode } from './status.js';
+import { causedByFaulty, causedByInstance, type FindingRef } from './rules/rule.js';
 import { electsByItself, settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
 import { keyCount, lacksReplicas, replicasNeededBy, writeBlockerOf } from './write-availability.js';
 
+export const RISK_CODES = [
+  'split-brain',
+  'no-successor',
+  'shared-host',
+  'broken-replication',
+  'passwords-differ',
+  'certificate',
+  'disagreement',
+] as const;
+
 export interface Risk {
-  readonly code: FindingCode;
+  readonly code: (typeof RISK_CODES)[number];
+
   readonly title: string;
   /** A clause that can follow "But". */
   readonly text: string;

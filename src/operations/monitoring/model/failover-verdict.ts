@@ -6,11 +6,10 @@
  */
 import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
 import { clusterElection } from './cluster-election-prediction.js';
+import { hasLostData } from './data-loss-guard-status.js';
+import { serverElection } from './durable-election-prediction.js';
 import { fileProblem, type Doubt, type Elect, type Election } from './election-outcome.js';
 import { acceptsWrites } from './facts/observed-fact.js';
-import { causedByInstance, causedByFaulty } from './findings/rule.js';
-import { hasLostData } from './data-loss-guard-status.js';
-import { lagOf } from './replica-ranking-inputs.js';
 import {
   doubtsAboutSuccessor,
   expiredCertificates,
@@ -18,8 +17,9 @@ import {
   wrongSuspicion,
   type Risk,
 } from './failover-risks.js';
+import { lagOf } from './replica-ranking-inputs.js';
+import { causedByFaulty, causedByInstance } from './rules/rule.js';
 import { sentinelElection } from './sentinel-election-prediction.js';
-import { serverElection } from './durable-election-prediction.js';
 import { splitBrain } from './split-brain.js';
 import type { Verdict } from './status.js';
 import {
@@ -122,7 +122,7 @@ function outageCauseOf(group: Group, blocker: string | null): Outage | null {
   const { master, suspicion, electors } = group;
   const own = outageOf(group);
   const isPowerless = electors === 'sentinels' && (blocker !== null || electsByItself(master));
-  if (suspicion === null || isPowerless || !master.isAlive || (own !== null && master.response === null))
+  if (suspicion === undefined || isPowerless || !master.isAlive || (own !== null && master.response === null))
     return own;
   return own !== null && (refusesPing(master) || hasLostData(group))
     ? own

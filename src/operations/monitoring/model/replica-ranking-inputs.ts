@@ -1,7 +1,7 @@
 /** The facts for the ranking of replicas, from the INFO of a replica and of its master. Pure. */
+import { addressIn, listedReplicas, numberIn, type Fields } from '../../../client/printable-text.js';
 import type { ReplicaFacts } from '../../../failover/replica-ranking.js';
 import { parseDurableReport } from '../../../sentinel/instances/durable-mode-info.js';
-import { addressIn, listedReplicas, numberIn, type Fields } from '../../../client/printable-text.js';
 import { numberSetting, type Candidate, type Server } from './topology.js';
 
 export interface Preferences {

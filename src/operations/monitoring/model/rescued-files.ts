@@ -1,9 +1,9 @@
 /** Lists the files in which servers keep data that they have discarded. They are no findings, because the group works without them. Pure. */
 import { addressIn } from '../../../client/printable-text.js';
 import type { Addressee } from './advice/advice-writer.js';
-import { serversOf, allServers, type AssessmentContext } from './findings/rule.js';
+import type { AssessmentContext } from './rules/rule.js';
 import type { RescuedFileStatus } from './status.js';
-import type { Server, Topology } from './topology.js';
+import { allServers, serversOf, type Server, type Topology } from './topology.js';
 
 const FILE = /^reason=([\w-]+),format=(\w+),bytes=(\d+),path=(.+)$/;
 

@@ -1,10 +1,11 @@
 /** Predicts the failover of a master by its sentinels. Each sentinel may be elected, so each one's choice is made. Pure. */
-import { PASSED, type CheckResult } from '../../../failover/failover-checks.js';
-import { rankReplicas, type Ranking, type ReplicaFacts } from '../../../failover/replica-ranking.js';
 import { isLocalMachineHost } from '../../../base/platform/ip-address.js';
 import { addressIn, numberIn, type Fields } from '../../../client/printable-text.js';
+import { PASSED, type CheckResult } from '../../../failover/failover-checks.js';
+import { rankReplicas, type Ranking, type ReplicaFacts } from '../../../failover/replica-ranking.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import type { SentinelView } from '../reading/instance-responses.js';
+import { holdAt } from './data-loss-guard-status.js';
 import {
   fileCheck,
   fileProblem,
@@ -14,7 +15,6 @@ import {
   type Doubt,
   type Election,
 } from './election-outcome.js';
-import { holdAt } from './data-loss-guard-status.js';
 import { isLocalReplica, isPingRefused, isReached, knownSentinelCount, viewOf } from './sentinel-views.js';
 import { isVedette, type Candidate, type Group, type Peer } from './topology.js';
 import { acknowledgementsAt, hasFailedDisk, refusesPing } from './write-availability.js';
@@ -179,7 +179,7 @@ function historyProblemOf(
   return hold === null || (replica.isHolder && !replicas.some(isBetter)) ? null : hold.reason;
 }
 
-export function monitorsOtherServer(sentinel: Peer, { name, master, replicas }: Group): boolean {
+function monitorsOtherServer(sentinel: Peer, { name, master, replicas }: Group): boolean {
   const view = viewOf(sentinel, name);
   return view?.master !== master.address && replicas.some(({ address }) => address === view?.master);
 }

@@ -17,19 +17,21 @@ import {
   isLocalReplica,
   isPingRefused,
   isReached,
-  viewOf,
   SUSPECTS_MASTER,
+  viewOf,
 } from './sentinel-views.js';
 import {
-  responsesById,
-  mostCommon,
   compareAddresses,
   isVedette,
+  limitsOf,
+  mostCommon,
+  nameAt,
+  responsesById,
   type Candidate,
+  type ForeignServer,
   type Group,
   type Peer,
   type Server,
-  type ForeignServer,
   type Topology,
 } from './topology.js';
 
@@ -213,11 +215,7 @@ function groupOf(
     // The master may be known under a second address.
     .filter(({ response }) => response === null || response.id !== master.response?.id)
     .sort((a, b) => compareAddresses(a.address, b.address))
-    .map((replica) => {
-      const priority = numberIn(replica.info, 'slave_priority') ?? 100;
-      const candidate = candidateOf(replica, servers, { priority, preferredZone });
-      return { ...withHolders(candidate, holders), disagreement: roleDisagreement(replica, master) };
-    });
+    .map((replica) => withHolders(replicaOf(replica, servers, preferredZone), holders));
   const ids = new Set(watchers.flatMap(({ view }) => view.sentinels.map((peer) => peer.get('runid'))));
   const voters = all.filter((peer) => ids.has(peer.id) || viewOf(peer, name) !== undefined);
   const downAfterMs = detectionMs(watchers, numberIn(fields, 'quorum') ?? 1);
@@ -227,11 +225,13 @@ function groupOf(
   const isAgreedDown = latest.some(
     ({ view }) => addressIn(view.fields) === masterAddress && isAboutToFailOver(view),
   );
+  const agreement = isAgreedDown ? 'the sentinels agree that it is down' : undefined;
+
   const masterDownMs = maxOf(
     latest.map(({ view }) => numberIn(view.fields, 's-down-time') ?? 0),
     0,
   );
-  const isDurable = servers.some(({ info }) => info.has('durable_state'));
+
   // A master that only refuses the sentinels still serves its clients.
   const isLoginRefused = watchers.some(({ view }) => isPingRefused(view.fields));
   return {
@@ -240,24 +240,16 @@ function groupOf(
     replicas,
     foreignServers: strangers,
     limits: {
-      maxSilentMs: Infinity,
-      maxInfoAgeMs: Infinity,
+      ...limitsOf(servers),
+
       // A link that is down now is down for longer when the sentinels suspect the master.
       maxMasterLinkDownMs: hasLostData({ replicas })
         ? Infinity
         : (LINK_DOWN_FACTOR - Number(master.isAlive)) * downAfterMs + masterDownMs,
-      membersOnly: isDurable,
     },
     electors: 'sentinels',
     voters,
-    outage: null,
-    suspicion: isLoginRefused
-      ? null
-      : master.isSuspected
-        ? 'most voters do not reach it'
-        : isAgreedDown
-          ? 'the sentinels agree that it is down'
-          : null,
+    suspicion: isLoginRefused ? undefined : master.isSuspected ? 'most voters do not reach it' : agreement,
     takesMs: downAfterMs + failoverMs,
     takesAfterExitMs: failoverMs + (noticing.length >= (numberIn(fields, 'quorum') ?? 1) ? 0 : downAfterMs),
   };
@@ -350,10 +342,22 @@ function disagreementOf({ view }: Watcher, master: Server): string | null {
   return isBlind && master.response !== null ? SUSPECTS_MASTER : null;
 }
 
-export function roleDisagreement(
+/** @param servers the master, then its replicas */
+export function replicaOf(
+  replica: Server,
+  servers: readonly Server[],
+  preferredZone = '',
+  nameOf = nameAt,
+): Candidate {
+  const priority = numberIn(replica.info, 'slave_priority') ?? 100;
+  const disagreement = roleDisagreement(replica, servers[0], nameOf);
+  return { ...candidateOf(replica, servers, { priority, preferredZone }), disagreement };
+}
+
+function roleDisagreement(
   { response, info }: Server,
   master: Server,
-  nameOf = (address: string): string => address,
+  nameOf: (address: string) => string,
 ): string | null {
   if (response === null) return null;
   if (info.get('role') === 'master') return 'acts as a master';

@@ -2,7 +2,7 @@
 import { isLocalMachineHost } from '../../../base/platform/ip-address.js';
 import { addressIn, numberIn, type Fields } from '../../../client/printable-text.js';
 import type { SentinelView } from '../reading/instance-responses.js';
-import type { Peer } from './topology.js';
+import type { Group, Peer } from './topology.js';
 
 /** An instance that has left a PING without a valid reply for this long will be suspected, however long the timeout is. */
 export const OVERDUE_PING_MS = 3000;
@@ -59,4 +59,16 @@ export function isPingRefused(fields: Fields, forMs?: number): boolean {
 export function isHeardButUnreachable(fields: Fields): boolean {
   const helloMs = numberIn(fields, 'last-hello-message') ?? Infinity;
   return helloMs < OVERDUE_PING_MS && (numberIn(fields, 'last-ping-reply') ?? 0) > helloMs + OVERDUE_PING_MS;
+}
+
+/** The sentinels that respond, and monitor a master of this name. */
+export function watchersOf({ name, voters }: Group): { sentinel: Peer; view: SentinelView }[] {
+  return voters.flatMap((sentinel) => {
+    const view = viewOf(sentinel, name);
+    return view === undefined ? [] : { sentinel, view };
+  });
+}
+
+export function isWatched(group: Group): boolean {
+  return group.electors === 'sentinels' && watchersOf(group).length > 0;
 }

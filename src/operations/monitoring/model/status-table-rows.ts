@@ -1,9 +1,9 @@
 /** The rows of the status table, one for each instance. Pure. */
 import { addressIn, numberIn, type Fields } from '../../../client/printable-text.js';
-import { replicationLink } from './facts/links.js';
 import { progressIn } from '../../../member/model/load-and-sync-progress.js';
+import { replicationLink } from './facts/links.js';
 import { lagOf } from './replica-ranking-inputs.js';
-import type { MemberState, InstanceStatus } from './status.js';
+import type { InstanceStatus, MemberState } from './status.js';
 import type { Peer, Server, Topology } from './topology.js';
 
 /** The rows in order: each master before its replicas, then the other nodes and the sentinels. */

@@ -2,11 +2,11 @@
  * The model of a topology. `vedette status`, the dashboard, the metrics, the health checks and the table of `vedette up` all show it. It is
  * plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
  */
-import type { AwaitedVoterState, Wait } from '../../../failover/durable/unavailability-reason.js';
 import { counted } from '../../../base/text/format.js';
+import type { AwaitedVoterState, Wait } from '../../../failover/durable/unavailability-reason.js';
+import type { OverloadReport } from '../../../member/model/overload-report.js';
 import type { Action } from './advice/step.js';
 import type { Fact } from './facts/observed-fact.js';
-import type { OverloadReport } from '../../../member/model/overload-report.js';
 
 /** `at-risk`: a failover would not work now or could not be checked, or data are in danger. `down`: some data cannot be written now, or no member answers. */
 export type Health = 'healthy' | 'at-risk' | 'down';

@@ -1,9 +1,8 @@
 /** Groups that no sentinel describes now: servers that were named without any, and those whose sentinels have all stopped answering. Pure. */
 import { addressIn, numberIn } from '../../../client/printable-text.js';
 import type { Readings, SentinelView } from '../reading/instance-responses.js';
-import { candidateOf } from './replica-ranking-inputs.js';
-import { roleDisagreement, serverOf } from './sentinel-topology.js';
-import { compareAddresses, type Group, type Peer, type Server, type Topology } from './topology.js';
+import { replicaOf, serverOf } from './sentinel-topology.js';
+import { compareAddresses, limitsOf, type Group, type Peer, type Server, type Topology } from './topology.js';
 
 export function standaloneTopology(readings: Readings): Topology {
   const servers = readings.seeds
@@ -74,21 +73,11 @@ function groupOf(name: string, master: Server, others: readonly Server[], voters
   return {
     name,
     master,
-    replicas: others.toSorted(byAddressOf).map((replica) => {
-      const priority = numberIn(replica.info, 'slave_priority') ?? 100;
-      const candidate = candidateOf(replica, servers, { priority, preferredZone: '' });
-      return { ...candidate, disagreement: roleDisagreement(replica, master) };
-    }),
-    limits: {
-      maxSilentMs: Infinity,
-      maxInfoAgeMs: Infinity,
-      maxMasterLinkDownMs: Infinity,
-      membersOnly: servers.some(({ info }) => info.has('durable_state')),
-    },
+    replicas: others.toSorted(byAddressOf).map((replica) => replicaOf(replica, servers)),
+    limits: limitsOf(servers),
     electors: 'sentinels',
     voters,
-    outage: null,
-    suspicion: null,
+
     takesMs: 0,
     takesAfterExitMs: 0,
   };

@@ -1,6 +1,6 @@
 /** A topology in terms that are the same for Sentinel and Cluster. Verdicts and findings are made from it. */
-import type { EligibilityLimits, ReplicaFacts } from '../../../failover/replica-ranking.js';
 import { numberIn, splitAddress, type Fields } from '../../../client/printable-text.js';
+import type { EligibilityLimits, ReplicaFacts } from '../../../failover/replica-ranking.js';
 import type { InstanceResponse, Problem, Reading } from '../reading/instance-responses.js';
 
 /** An instance, with its own response and the voters' opinion of it. */
@@ -76,9 +76,10 @@ export interface Group {
   /** The voters without data among the members of `vedette serve`. */
   readonly witnesses?: readonly Peer[];
   /** A reason outside of the master itself why it does not serve. */
-  readonly outage: string | null;
-  /** Why the voters suspect a master that runs; null if they do not. */
-  readonly suspicion: string | null;
+  readonly outage?: string;
+  /** Why the voters suspect a master that runs. */
+  readonly suspicion?: string;
+
   readonly takesMs: number;
   readonly takesAfterExitMs: number;
   /** The failover time for a busy server; only where that is longer than for a silent machine. */
@@ -133,9 +134,7 @@ export function machineOf({ address }: Pick<Peer, 'address'>): string {
 
 /** The first value wins a tie. */
 export function mostCommon<Value>(values: readonly Value[]): Value | undefined {
-  const counts = new Map<Value, number>();
-  for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
-  return [...counts].sort((a, b) => b[1] - a[1])[0]?.[0];
+  return [...Map.groupBy(values, (value) => value)].sort((a, b) => b[1].length - a[1].length)[0]?.[0];
 }
 
 /** Sorts addresses as people do: port 999 before port 1000. */
@@ -162,4 +161,26 @@ export function nameIn({ master, replicas }: Pick<Group, 'master' | 'replicas'>,
 /** A node of a cluster whose address the others have dropped is shown as the start of its id, with the port 0. */
 export function hasAddress({ address }: Pick<Peer, 'address'>): boolean {
   return !/^[0-9a-f]{8}:0$/.test(address);
+}
+
+export function serversOf({ master, replicas }: Group): Server[] {
+  return [master, ...replicas];
+}
+
+export function allServers({ groups, spares }: Topology): Server[] {
+  return [...groups.flatMap(serversOf), ...spares.map(({ server }) => server)];
+}
+
+export function addressesOf(members: readonly { readonly address: string }[]): string[] {
+  return members.map(({ address }) => address);
+}
+
+export function instancesOf(topology: Topology): Peer[] {
+  return [...allServers(topology), ...topology.sentinels];
+}
+
+/** The limits for groups in which only a replica's own state excludes it. */
+export function limitsOf(servers: readonly Server[]): EligibilityLimits {
+  const membersOnly = servers.some(({ info }) => info.has('durable_state'));
+  return { maxSilentMs: Infinity, maxInfoAgeMs: Infinity, maxMasterLinkDownMs: Infinity, membersOnly };
 }

@@ -2,9 +2,9 @@
 import { counted, formatBytes } from '../../../base/text/format.js';
 import { fieldsOfValue } from '../../../client/info.js';
 import { numberIn } from '../../../client/printable-text.js';
-import type { Doubt } from './election-outcome.js';
 import { serverFactsIn } from '../../../replication/dataset/server-facts.js';
 import { hasLostData } from './data-loss-guard-status.js';
+import type { Doubt } from './election-outcome.js';
 import { numberSetting, settingOf, type Group, type Server } from './topology.js';
 
 /** Why a master accepts no writes. */
@@ -91,7 +91,7 @@ export function outageOf({ master, replicas, outage }: Group): Outage | null {
       reason: 'ACL DRYRUN denies the writes of each enabled user.',
     };
   if (!acceptsClients(master)) return because('it refuses new clients, because it has reached maxclients');
-  return outage === null ? null : { ...CAUSES.get('CLUSTERDOWN')!, text: outage };
+  return outage === undefined ? null : { ...CAUSES.get('CLUSTERDOWN')!, text: outage };
 }
 
 function memoryOutage(master: Server): Outage {

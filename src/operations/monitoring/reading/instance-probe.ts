@@ -37,8 +37,8 @@ export interface ProbeOptions {
 }
 
 const DENIALS = new Map<string, Problem['denial']>([
-  ['NOAUTH', 'password'],
-  ['WRONGPASS', 'password'],
+  ['NOAUTH', 'no-password'],
+  ['WRONGPASS', 'wrong-password'],
   ['NOPERM', 'permission'],
   ['DENIED', 'protected-mode'],
 ]);
@@ -57,6 +57,8 @@ export class InstanceProbe {
   private connection: ClientConnection | null = null;
   private inProgress: Promise<void> | null = null;
   private isClosed = false;
+  /** The reply to the latest login, if it has rejected the password. */
+  private rejection: ReplyError | null = null;
   private readonly dryRuns: FailoverDryRuns;
   private readonly denials: DeniedCommands;
 
@@ -100,8 +102,9 @@ export class InstanceProbe {
       callTimeoutMs: timeoutMs,
     });
     const login = loginCommand({ username: credentials.username, clientName }, credentials.password);
-    // The next command reveals a wrong password. An instance that needs none refuses AUTH, and can be read all the same.
+    // Only the next command shows whether a rejection matters, because an instance that needs no password can be read all the same.
     const onLoginReply = (_error: Error | null, reply: Reply): void => {
+      this.rejection = reply instanceof ReplyError && reply.code === 'WRONGPASS' ? reply : null;
       if (reply instanceof ReplyError && (reply.code === 'DENIED' || FULL.test(reply.message)))
         connection.close(reply);
       else if (reply === 'OK') credentials.onAccepted?.();
@@ -158,7 +161,13 @@ export class InstanceProbe {
     } catch (error) {
       if (!isError(error)) throw error;
       const sinceMs = this.reading?.problem?.sinceMs ?? atMs;
-      const problem = problemOf(error, sinceMs, this.options.timeoutMs, wasConnected);
+      const isLoggedOut = error instanceof ReplyError && error.code === 'NOAUTH';
+      const problem = problemOf(
+        (isLoggedOut && this.rejection) || error,
+        sinceMs,
+        this.options.timeoutMs,
+        wasConnected,
+      );
       this.connection?.close();
       // Sentinels disconnect the clients of a server whose role they change. That is no failure of the server.
       const wasClosed = !isRepeated && error instanceof ClientError && error.code === 'CLOSED';

@@ -27,7 +27,7 @@ export interface Problem {
   /** The instance is `busy` according to its member's report, and not its own reply. */
   readonly isReported?: boolean;
   /** Why access is `denied`: a missing or wrong password, a missing permission, protected mode, or a renamed command. */
-  readonly denial?: 'password' | 'permission' | 'protected-mode' | 'unknown-command';
+  readonly denial?: 'no-password' | 'wrong-password' | 'permission' | 'protected-mode' | 'unknown-command';
   readonly text: string;
   /** When the first request without a response was sent, on the monotonic clock. */
   readonly sinceMs: number;

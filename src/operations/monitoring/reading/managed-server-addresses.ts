@@ -10,23 +10,17 @@ import type { InstanceResponse } from './instance-responses.js';
 /**
  * The members' servers that a server or a port for Sentinel clients names.
  * @param address the address of the responding instance
- * @param mayHaveSentinels no member has responded, so the instance may be a manually configured sentinel
  */
-export function layoutServersIn(
-  address: string,
-  { info, masters }: InstanceResponse,
-  mayHaveSentinels: boolean,
-): string[] {
+export function layoutServersIn(address: string, { info, masters }: InstanceResponse): string[] {
   const followed =
     info.get('durable_state') === 'following' ? [addressIn(info, 'master_host', 'master_port')] : [];
   const voters = info.get('durable_replicas')?.match(/[^,]+/g) ?? [];
-  const ofPorts = masters.flatMap(({ master, fields, replicas, sentinels }) => {
+  const ofPorts = masters.flatMap(({ master, fields, sentinels }) => {
     const ofMembers = [address, ...sentinels.map((each) => addressIn(each))]
       .map((port) => nameAt(splitAddress(port), 'sentinel'))
       .filter(isMemberName)
       .map((name) => formatAddress(addressOf(name, 'server')));
-    const isManual = mayHaveSentinels && !ofMembers.includes(master);
-    return [master, addressIn(fields), ...(isManual ? replicas.map((each) => addressIn(each)) : ofMembers)];
+    return [master, addressIn(fields), ...ofMembers];
   });
   return [...followed, ...voters, ...ofPorts];
 }

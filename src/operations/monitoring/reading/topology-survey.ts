@@ -124,10 +124,8 @@ export class TopologySurvey extends EventEmitter<SurveyEvents> {
     if (response === null || (response.cluster !== null && response.cluster === previous?.response?.cluster))
       return;
     if (this.isExternal(probe.options.address, probe.options.kind)) return;
-    const group = response.cluster === null ? this.target.group?.() : undefined;
-    if (group !== undefined)
-      for (const address of layoutServersIn(probe.options.address, response, group.mayHaveSentinels))
-        this.layoutServers.add(address);
+    if (response.cluster === null && this.target.group !== undefined)
+      for (const address of layoutServersIn(probe.options.address, response)) this.layoutServers.add(address);
     const mayNameServers =
       probe.options.kind !== 'sentinel' || !this.guardsPassword || this.seeds.includes(probe.options.address);
     const unknown = [...this.namedBy(response)].filter(
@@ -230,7 +228,7 @@ export class TopologySurvey extends EventEmitter<SurveyEvents> {
         return credentials();
       },
       masterName: this.target.name,
-      isOnlyRead: kind === 'sentinel' && this.target.group?.().mayHaveSentinels === false,
+      isOnlyRead: kind === 'sentinel' && this.target.group !== undefined,
       clientName:
         kind === 'sentinel' || this.isExternal(address, kind) ? undefined : observerNameIn(this.target),
       timeoutMs,

@@ -1,13 +1,14 @@
 /** Writes the steps of advice for manually configured instances. It names a server program of Vedette only where Vedette runs. Pure. */
 import { splitAddress } from '../../../../client/printable-text.js';
 import type { Readings } from '../../reading/instance-responses.js';
+import type { ConsistencyStatus } from '../status.js';
 import { isVedette, type Peer, type Server } from '../topology.js';
 import {
   advice,
   command,
-  withSentence,
   line,
   processStep,
+  withSentence,
   type CommandStep,
   type Effect,
   type Step,
@@ -110,6 +111,13 @@ export class AdviceWriter {
   /** Closes open slots, and gives each slot an owner. Every node must respond, because a silent one may have the keys. */
   fixSlots({ address }: Peer): Step[] {
     return [this.manager('repairs', 'fix', address)];
+  }
+
+  /** The servers that a consistency check has found to differ, and the steps that make them equal. */
+  reconcile({ differing }: ConsistencyStatus): { members: readonly string[]; commands: Step[] } {
+    const text =
+      'REPLCONF VERIFY STATUS at the master lists the keys. REPLCONF VERIFY RESYNC replaces the data of a replica.';
+    return { members: differing, commands: [advice(text)] };
   }
 
   /** Starts an instance again, on its own machine. */

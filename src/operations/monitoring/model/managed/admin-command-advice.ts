@@ -1,8 +1,8 @@
 /** Writes the commands that members advise so that this operator can paste them. Pure. */
 import { bytesFromText } from '../../../../base/resp/ascii.js';
+import { printable } from '../../../../client/printable-text.js';
 import { shortName, type MemberName } from '../../../../member/model/member-list.js';
 import { command, type CommandStep } from '../advice/step.js';
-import { printable } from '../../../../client/printable-text.js';
 
 /** The arguments around a command such as `group accept-loss a`, with which it reaches the members as this program does. */
 export interface AdminCommandArgs {

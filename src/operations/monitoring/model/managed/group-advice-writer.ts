@@ -1,19 +1,20 @@
 /** Writes the steps of advice for a group. Its members configure their servers, and would undo or hinder a manual change. Pure. */
 import { RESERVED_DIRECTIVES } from '../../../../base/config/scopes.js';
 import { maxOf } from '../../../../base/platform/arrays.js';
+import { numberIn } from '../../../../client/printable-text.js';
 import { memoryOf } from '../../../../member/decisions/memory-capacity.js';
+import type { Readings } from '../../reading/instance-responses.js';
 import {
+  AdviceWriter,
   ALL_SLOTS,
   megabytes,
-  AdviceWriter,
   type Addressee,
   type Placeholder,
 } from '../advice/advice-writer.js';
 import { advice, line, processStep, type Step } from '../advice/step.js';
+import type { ConsistencyStatus } from '../status.js';
 import type { Peer, Topology } from '../topology.js';
 import { raisedLimitBytes } from '../write-availability.js';
-import { numberIn } from '../../../../client/printable-text.js';
-import type { Readings } from '../../reading/instance-responses.js';
 import type { Members } from './members.js';
 import type { ReportedGroup } from './reported-group.js';
 
@@ -117,6 +118,16 @@ export class GroupAdviceWriter extends AdviceWriter {
       advice('Otherwise continue it with:'),
       this.group.step(`vedette group rebalance ${reports[0].name}`),
     ];
+  }
+
+  override reconcile({ differing, hasMajority }: ConsistencyStatus): ReturnType<AdviceWriter['reconcile']> {
+    const owners = differing.map((name) => this.members.at(name)?.member ?? name);
+    const warning =
+      'List the keys and save what you need, because the resynchronization loses the values that differ:';
+    const list = this.group.step(`vedette verify ${owners[0]}`);
+    const resyncs = owners.map((name) => this.group.step(`vedette group resync ${name}`));
+    const members = differing.map((name) => this.members.at(name)?.addresses[0] ?? name);
+    return { members, commands: hasMajority ? [advice(warning), list, ...resyncs] : [list] };
   }
 
   /** Advises to start the member, because a manually started server would occupy its member's port. */

@@ -1,8 +1,8 @@
 /** The table of the members. Pure. */
+import { numberIn } from '../../../../client/printable-text.js';
 import { shardName } from '../../../../member/model/shard-layout.js';
 import type { InstanceStatus, ManagedMemberStatus } from '../status.js';
 import { compareAddresses } from '../topology.js';
-import { numberIn } from '../../../../client/printable-text.js';
 import type { GroupContext, Member } from './members.js';
 
 /** @param instances the rows of the servers and of the ports for Sentinel clients */
@@ -13,7 +13,7 @@ export function rowsOf(context: GroupContext, instances: readonly InstanceStatus
     const own = member.components.flatMap(({ address, id }) => byKey.get(`${address} ${id}`) ?? []);
     const server = own.find(({ role }) => role !== 'sentinel');
     const port = own.find(({ role }) => role === 'sentinel');
-    const { response = null } = member.components.find((part) => members.kindOf(part) === 'server') ?? {};
+    const { response = null } = member.components.find((part) => members.isServer(part)) ?? {};
     const { overload, view } = member.server ?? {};
     const hasFault = member.state === 'disk fails' || member.state === 'load fails';
     // An overloaded master may respond late to its own member. A replica that is not ready has a greater problem than its load.

@@ -1,10 +1,11 @@
 /** Joins each reported server of a group with the results of its probes. Pure. */
 import { formatAddress } from '../../../../client/address.js';
-import { hostsIn } from '../../../../member/model/shard-layout.js';
-import { addressOf, serverAddress } from '../../../../member/model/member-list.js';
-import type { AssessmentContext } from '../findings/rule.js';
-import { hasAddress, type Peer, type Topology } from '../topology.js';
 import { splitAddress } from '../../../../client/printable-text.js';
+import { addressOf, serverAddress } from '../../../../member/model/member-list.js';
+import { hostsIn } from '../../../../member/model/shard-layout.js';
+import type { Blocker } from '../../../../member/model/status-report.js';
+import type { AssessmentContext } from '../rules/rule.js';
+import { allServers, hasAddress, type Peer, type Topology } from '../topology.js';
 import type { GroupServer, ReportedGroup } from './reported-group.js';
 
 /**
@@ -19,6 +20,9 @@ export interface Member extends Partial<GroupServer> {
   /** With `--shards`: the name of the member that runs this server. */
   readonly machine?: string;
   readonly state: MemberRunState;
+  /** The member's own reason why its server does not work. */
+  readonly fault?: Blocker;
+
   /** The member's server, then its port for Sentinel clients. */
   readonly components: readonly Peer[];
   readonly addresses: readonly string[];
@@ -27,6 +31,10 @@ export interface Member extends Partial<GroupServer> {
 export interface GroupContext extends AssessmentContext {
   readonly group: ReportedGroup;
   readonly members: Members;
+}
+
+export function isGroupContext(context: AssessmentContext): context is GroupContext {
+  return 'members' in context;
 }
 
 /** The names of the members' `vedette serve` processes. With `--shards` several servers share one. */
@@ -58,12 +66,9 @@ export class Members {
   private readonly names = new Map<string, string>();
   private readonly ports: ReadonlySet<Peer>;
 
-  constructor(group: ReportedGroup, { groups, spares, sentinels, ports = [] }: Topology) {
-    this.ports = new Set([...sentinels, ...ports]);
-    const servers = [
-      ...groups.flatMap(({ master, replicas }) => [master, ...replicas]),
-      ...spares.map(({ server }) => server),
-    ];
+  constructor(group: ReportedGroup, topology: Topology) {
+    this.ports = new Set(topology.ports);
+    const servers = allServers(topology);
     for (const member of [
       ...group.names,
       ...hostsIn(group.layout),
@@ -71,7 +76,7 @@ export class Members {
     ])
       this.names.set(member, group.nameOf(member));
     for (const server of group.servers)
-      for (const address of addressesOf(server, group)) this.names.set(address, server.name);
+      for (const address of componentAddresses(server, group)) this.names.set(address, server.name);
     for (const { address, name } of [...servers, ...this.ports]) this.names.set(address, name);
     const isListed = (name: string): boolean => group.servers.some((server) => server.name === name);
     this.formerNodes = servers.filter(
@@ -86,9 +91,12 @@ export class Members {
       components.filter(({ address }) => this.nameOf(address) === name);
     const listed = group.servers.map((server): Member => {
       const own = componentsNamed(server.name);
-      const addresses = [...new Set([...own.map(({ address }) => address), ...addressesOf(server, group)])];
+      const addresses = [
+        ...new Set([...own.map(({ address }) => address), ...componentAddresses(server, group)]),
+      ];
       const machine = server.shard && group.nameOf(server.member);
-      return { ...server, machine, state: runStateOf(server), components: own, addresses };
+      const fault = server.server?.trouble ?? server.report?.trouble;
+      return { ...server, machine, fault, state: runStateOf(server), components: own, addresses };
     });
     const unlisted = [...new Set(components.map(({ address }) => this.nameOf(address)))]
       .filter((name) => !isListed(name))
@@ -104,6 +112,10 @@ export class Members {
     return this.all.filter(
       ({ state, components }) => state === 'silent' && components.some(({ response }) => response !== null),
     );
+  }
+
+  get faulty(): Member[] {
+    return this.all.filter(({ fault }) => fault !== undefined);
   }
 
   /** The members of which no process is alive. */
@@ -122,13 +134,13 @@ export class Members {
     return this.all.find(({ name }) => name === this.nameOf(address));
   }
 
-  kindOf(component: Peer): 'server' | 'sentinel' {
-    return this.ports.has(component) ? 'sentinel' : 'server';
+  isServer(component: Peer): boolean {
+    return !this.ports.has(component);
   }
 }
 
 /** The addresses of a member's components, starting with its server. */
-function addressesOf({ member, shard }: GroupServer, { list, layout }: ReportedGroup): string[] {
+function componentAddresses({ member, shard }: GroupServer, { list, layout }: ReportedGroup): string[] {
   if (layout !== null && shard === undefined) return [member];
   const server = formatAddress(serverAddress(member, { list, shard }));
   return list.isCluster ? [server] : [server, formatAddress(addressOf(member, 'sentinel')), member];

@@ -1,13 +1,7 @@
 /** A group of `vedette serve` as its members report it, with the one name under which each member and server is shown. Pure. */
 import { formatAddress, type HostAndPort } from '../../../../client/address.js';
 import { GroupView } from '../../../../member/decisions/group-view.js';
-import {
-  hostsIn,
-  hostsOf,
-  shardName,
-  type NamedShard,
-  type ShardedLayout,
-} from '../../../../member/model/shard-layout.js';
+import { isActive, prevailingList } from '../../../../member/model/known-members.js';
 import {
   addressOf,
   CLIENT_PORT,
@@ -22,6 +16,13 @@ import {
   type MemberList,
   type MemberName,
 } from '../../../../member/model/member-list.js';
+import {
+  hostsIn,
+  hostsOf,
+  shardName,
+  type NamedShard,
+  type ShardedLayout,
+} from '../../../../member/model/shard-layout.js';
 import type { MemberCondition } from '../../../../member/model/status-conditions.js';
 import {
   newestLayoutIn,
@@ -29,10 +30,9 @@ import {
   type Report,
   type ServerReport,
 } from '../../../../member/model/status-report.js';
-import { command, type CommandStep } from '../advice/step.js';
 import type { InstanceKind } from '../../reading/instance-responses.js';
+import { command, type CommandStep } from '../advice/step.js';
 import { adminCommandStep, sanitized, type AdminCommandArgs } from './admin-command-advice.js';
-import { isActive, prevailingList } from '../../../../member/model/known-members.js';
 
 /** A member, or with `--shards` one of its servers. */
 export interface GroupServer {
@@ -91,11 +91,6 @@ export class ReportedGroup {
     return (
       reports.length === 0 || reports.some(({ group, trouble }) => group !== null || trouble !== undefined)
     );
-  }
-
-  /** Without any report the names may also be those of manually started sentinels. */
-  get mayHaveSentinels(): boolean {
-    return this.reports.length === 0;
   }
 
   /** The addresses at which clients discover the masters. With `--shards` these are the first server of each member. */

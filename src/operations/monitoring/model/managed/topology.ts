@@ -1,40 +1,101 @@
-/** The servers and voters of a group: who they are comes from the group view, and their state from the probes. Pure. */
+/**
+ * Joins the reports of the members and the probes of their servers into one topology. Pure.
+ *
+ * Neither source is enough. A member may hang while its server serves, and members may disagree. Probes are more recent, but show only
+ * symptoms, and a firewall may block them. So the reports decide who is in the group, and the probes decide how each server is doing,
+ * except where a member knows the reason.
+ */
 import { formatAddress } from '../../../../client/address.js';
-import { shardName } from '../../../../member/model/shard-layout.js';
-import { addressOf } from '../../../../member/model/member-list.js';
-import { majorityOf } from '../../../../failover/vote-count.js';
-import { clusterTopology } from '../cluster-topology.js';
-import { candidateOf } from '../replica-ranking-inputs.js';
-import { FAILOVER_MS, roleDisagreement, sentinelTopology, serverOf } from '../sentinel-topology.js';
 import {
-  mostCommon,
+  addressIn,
+  listedReplicas,
+  numberIn,
+  printable,
+  splitAddress,
+} from '../../../../client/printable-text.js';
+import type { Check } from '../../../../failover/failover-checks.js';
+import { majorityOf } from '../../../../failover/vote-count.js';
+import { MASTER_NAME } from '../../../../member/components/configuration.js';
+import { addressOf } from '../../../../member/model/member-list.js';
+import { shardName } from '../../../../member/model/shard-layout.js';
+import { describeStall } from '../../../../member/model/stalled-command-report.js';
+import {
+  isResponding,
+  type InstanceResponse,
+  type Reading,
+  type Readings,
+} from '../../reading/instance-responses.js';
+import { clusterTopology } from '../cluster-topology.js';
+import { FAILOVER_MS, replicaOf, serverOf } from '../sentinel-topology.js';
+import {
   compareAddresses,
   hasAddress,
+  limitsOf,
+  mostCommon,
   numberSetting,
   type Group,
   type Peer,
   type Server,
   type Topology,
 } from '../topology.js';
-import { addressIn, listedReplicas, numberIn, splitAddress } from '../../../../client/printable-text.js';
-import { isResponding, type InstanceResponse, type Readings } from '../../reading/instance-responses.js';
-import { MASTER_NAME } from '../../../../member/components/configuration.js';
-import { runStateOf, nameOfServer } from './members.js';
+import { nameOfServer, runStateOf } from './members.js';
 import type { GroupServer, ReportedGroup } from './reported-group.js';
 
-export function topologyOf(group: ReportedGroup, readings: Readings): Topology {
-  const hasSentinels =
-    group.mayHaveSentinels &&
-    [...readings.byAddress.values()].some(({ kind, response }) => kind === 'sentinel' && response !== null);
+const FAILED_DISK: Check = {
+  subject: 'file',
+  name: '',
+  code: 'unwritable',
+  reason: 'its member cannot write to its data directory',
+};
+
+export function withReports(probes: Readings, group: ReportedGroup): Readings {
+  const nodes = [...probes.byAddress.values()].flatMap(
+    ({ lastResponse }) => lastResponse?.cluster?.nodes.values().toArray() ?? [],
+  );
+  const hostnames = new Map(
+    nodes.map(({ address, hostname }) => [address && formatAddress(address), hostname]),
+  );
+  const byAddress = [...probes.byAddress].map(([address, reading]) => {
+    const name =
+      reading.kind === 'sentinel' ? null : nameOfServer(group, { address, hostname: hostnames.get(address) });
+    const member = group.servers.find((server) => server.name === name);
+    return [address, member === undefined ? reading : withReport(reading, member)] as const;
+  });
+  return { ...probes, byAddress: new Map(byAddress) };
+}
+
+/**
+ * Corrects a probe's reading with its member's report. A member knows why its server is silent, and tests its entire data directory, so it
+ * notices failures that the server's dry run misses.
+ */
+function withReport(reading: Reading, member: GroupServer): Reading {
+  const { response, problem } = reading;
+  if (response !== null && runStateOf(member) === 'disk fails') {
+    const selfChecks = new Map(response.checks.selfChecks).set('', [
+      ...(response.checks.selfChecks.get('') ?? []),
+      FAILED_DISK,
+    ]);
+    return { ...reading, response: { ...response, checks: { ...response.checks, selfChecks } } };
+  }
+  const { overload, stall } = member.server ?? {};
+  if (problem === null || problem.kind === 'denied') return reading;
+  const busy = (text: string): Reading => ({
+    ...reading,
+    problem: { ...problem, kind: 'busy', isReported: true, text },
+  });
+  if (overload !== undefined) return busy('it is overloaded');
+  return stall?.outcome === 'running' ? busy(printable(`it ${describeStall(stall)}`)) : reading;
+}
+
+export function managedTopology(group: ReportedGroup, readings: Readings): Topology {
   const topology =
     readings.mode === 'cluster'
       ? withShardNames(
           clusterTopology(readings, (node) => nameOfServer(group, node)),
           group,
         )
-      : hasSentinels
-        ? sentinelTopology(readings)
-        : plainTopology(group, readings);
+      : plainTopology(group, readings);
+
   const { groups, ...rest } = withMemberNames(topology, group);
   return { ...rest, groups: groups.map((each) => withSilenceLimit(each, group)) };
 }
@@ -59,13 +120,14 @@ function withMemberNames(topology: Topology, group: ReportedGroup): Topology {
   });
   return {
     ...topology,
-    // The voters that are no servers are sentinels and witnesses.
+    // The voters that are no servers are witnesses.
+
     groups: groups.map((each) => ({
       ...each,
       voters: each.voters.map(port),
       witnesses: each.witnesses?.map(port),
     })),
-    sentinels: topology.sentinels.map(port),
+
     ports: topology.ports?.map(port),
     outsiders: topology.outsiders?.map((each) => server(each)),
     spares: topology.spares.map((spare) => ({ ...spare, server: server(spare.server) })),
@@ -125,7 +187,7 @@ function plainTopology(group: ReportedGroup, readings: Readings): Topology {
   const servers = probed(group.isFormed ? addresses : [], readings).map((server) => ({
     ...server,
     isAlive:
-      responds(server) ||
+      hasResponded(server) ||
       isReported(server) ||
       serverResponses.some((response) => hasHeard(response, server)),
   }));
@@ -135,7 +197,7 @@ function plainTopology(group: ReportedGroup, readings: Readings): Topology {
   const ports = probed(addressesOf('sentinel', members), readings).map((port) => ({
     ...port,
     // No server has a link to a witness, so the other members' reports decide.
-    isAlive: witnesses.some((witness) => isPortOf(witness, port)) ? port.isAlive : responds(port),
+    isAlive: witnesses.some((witness) => isPortOf(witness, port)) ? port.isAlive : hasResponded(port),
     epoch: numberIn(port.response?.masters.at(0)?.fields, 'config-epoch'),
   }));
   const empty = { sentinels: [], spares: [], uncovered: [] };
@@ -165,7 +227,7 @@ function plainTopology(group: ReportedGroup, readings: Readings): Topology {
   };
 }
 
-function responds({ response, problem }: Peer): boolean {
+function hasResponded({ response, problem }: Peer): boolean {
   return response !== null || isResponding(problem);
 }
 
@@ -224,16 +286,8 @@ function groupOf(
   group: ReportedGroup,
 ): Group {
   const servers = [master, ...others];
-  const replicas = others.map((replica) => {
-    const priority = numberIn(replica.info, 'slave_priority') ?? 100;
-    const candidate = candidateOf(replica, servers, { priority, preferredZone: '' });
-    return {
-      ...candidate,
-      disagreement: roleDisagreement(replica, master, (address) =>
-        group.nameAt(splitAddress(address), 'server'),
-      ),
-    };
-  });
+  const nameOf = (address: string): string => group.nameAt(splitAddress(address), 'server');
+  const replicas = others.map((replica) => replicaOf(replica, servers, '', nameOf));
   const timeoutMs = mostCommon(
     servers.flatMap((each) => numberSetting(each, 'durable-election-timeout') ?? []),
   );
@@ -241,17 +295,11 @@ function groupOf(
     name: MASTER_NAME,
     master,
     replicas,
-    limits: {
-      maxSilentMs: Infinity,
-      maxInfoAgeMs: Infinity,
-      maxMasterLinkDownMs: Infinity,
-      membersOnly: servers.some(({ info }) => info.has('durable_state')),
-    },
+    limits: limitsOf(servers),
     electors: 'servers',
     voters: [master, ...replicas, ...witnesses],
     witnesses,
-    outage: null,
-    suspicion: null,
+
     takesMs: (timeoutMs ?? 0) + FAILOVER_MS.vedette,
     takesAfterExitMs: FAILOVER_MS.vedette,
   };
