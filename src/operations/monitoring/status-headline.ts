@@ -3,7 +3,14 @@ import { formatTimestamp } from '../../base/log/timestamp.js';
 import { DAY_MS } from '../../base/platform/units.js';
 import { enumerated, formatDuration, joinedSentences, listed, sentencesOf } from '../../base/text/format.js';
 import type { Fact } from './model/facts/observed-fact.js';
-import type { Cause, FindingCode, GroupStatus, MigrationStatus, Status } from './model/status.js';
+import {
+  groupName,
+  type Cause,
+  type FindingCode,
+  type GroupStatus,
+  type MigrationStatus,
+  type Status,
+} from './model/status.js';
 
 /** The findings about the design of a deployment, which may be intended, and not about something that is broken. */
 const DESIGN_FINDINGS: readonly FindingCode[] = [
@@ -69,7 +76,7 @@ export function paragraphsOf(status: Status, utcOffsetMs: number, maxMembers = 3
 export function forecastsOf(groups: readonly GroupStatus[]): { own: string[]; shared: string[] } {
   const sentences = groups.map(({ forecast }) => sentencesOf(forecast));
   const holdersOf = (sentence: string): string[] =>
-    groups.filter((_, index) => sentences[index].includes(sentence)).map(({ name }) => name);
+    groups.filter((_, index) => sentences[index].includes(sentence)).map(groupName);
   const repeated = [...new Set(sentences.flat())].filter((sentence) => holdersOf(sentence).length > 1);
   return {
     own: sentences.map((each) => each.filter((sentence) => !repeated.includes(sentence)).join(' ')),

@@ -1,5 +1,6 @@
 /** Prints the model of a topology in 80 columns. In a large topology it leaves out the groups that need no attention. */
 import { counted, formatBytes } from '../../../base/text/format.js';
+import { slotCountIn } from '../../../client/cluster-nodes.js';
 import {
   describeFact,
   forecastsOf,
@@ -137,12 +138,18 @@ export function printHeadline(
   for (const sentence of rest) screen.line(`  ${wrap(sentence, 2)}`);
 }
 
-export function groupColumn({ mode, served }: Status): Column {
+export function groupColumn({ mode, served, groups }: Status): Column {
   const isSharded = served?.some(({ machine }) => machine !== undefined) === true;
   return {
     title: isSharded ? 'SHARD' : mode === 'cluster' ? 'SLOTS' : 'NAME',
-    cell: ({ group }) => (mode === 'standalone' ? '' : (group ?? '')),
+    cell: ({ group }) => (mode === 'standalone' ? '' : labelOf(group, groups)),
   };
+}
+
+/** A master with several ranges of slots gets their size, because a column has no room for them. */
+function labelOf(group: string | null, groups: Status['groups']): string {
+  const slots = groups.find(({ name }) => name === group)?.slots ?? [];
+  return slots.length > 1 ? counted(slotCountIn({ slots }), 'slot') : (group ?? '');
 }
 
 function printServedMembers(
@@ -167,7 +174,9 @@ function printServedMembers(
 /** The slots of a member's server: their count for a named shard, and otherwise their range. */
 function slotsOf({ group, machine }: ManagedMemberStatus, { mode, groups }: Status): string {
   if (mode !== 'cluster' || group === null) return '';
-  return machine === undefined ? group : String(groups.find(({ name }) => name === group)?.slotCount ?? 0);
+  return machine === undefined
+    ? labelOf(group, groups)
+    : String(groups.find(({ name }) => name === group)?.slotCount ?? 0);
 }
 
 function label({ colors }: OutputPrinter, severity: keyof typeof LABELS): string {

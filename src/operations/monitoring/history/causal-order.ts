@@ -4,7 +4,7 @@
  * Timestamps alone do not do that: clocks differ, and a member of `vedette serve` reports its candidacy only when it has won.
  */
 import { STEPS, type StepKind } from '../../../failover/steps.js';
-import type { Step } from './failovers.js';
+import type { Step } from './outages.js';
 
 /** For each kind of step, the kinds whose first occurrence it must follow, whichever instance has reported that. */
 const CAUSES: Readonly<Partial<Record<StepKind, readonly StepKind[]>>> = {

@@ -1,15 +1,18 @@
-/** Joins the steps that the instances have seen into failovers. Pure. Each time is by the instance's own clock. */
+/** Presents each outage as a failover, with its outcome, its phases and its timeline. Pure. */
 import { formatDuration } from '../../../base/text/format.js';
-import type { HistoryStep } from '../../../failover/failover-history.js';
 import { STEPS, type StepKind } from '../../../failover/steps.js';
 import { inCausalOrder } from './causal-order.js';
+import {
+  FAILURE_EVENTS,
+  isAborted,
+  isOnlySuspicion,
+  isSwitchover,
+  outagesOf,
+  type Outage,
+  type Step,
+} from './outages.js';
 
-export interface Step extends HistoryStep {
-  /** The address of the instance that has seen the step. */
-  readonly observer: string;
-  /** For a step that signals a failure: when the observer last heard from the master. Absent if it may not have since its own start. */
-  readonly heardMs?: number;
-}
+export type { Step };
 
 export interface TimelineStep extends Step {
   readonly observerName: string;
@@ -28,7 +31,7 @@ export interface Failover {
   /** The epoch in which the successor was elected, if an instance reports it. */
   readonly epoch: string | null;
   readonly startMs: number;
-  /** The time until the successor was announced. */
+  /** The time until the successor was announced; null without one, and for a switchover whose start no instance reports. */
   readonly totalMs: number | null;
   readonly title: string;
   /** The phases that have ended, in their order. */
@@ -49,99 +52,59 @@ const PLAIN_NAMES: Names = {
   group: (steps) => steps.find(({ name }) => name !== '')?.name ?? null,
 };
 
-export const FAILURE_EVENTS: readonly StepKind[] = [
-  'fault',
-  'found-dead',
-  'master-refused',
-  'suspected',
-  'confirmed',
-];
+/** What a master is now: one that works, one that is still down, or no longer a master. */
+export type MasterState = 'serving' | 'down' | 'former';
 
-/** An instance that hears of a failover within this time adds its steps to that failover. */
-const LATE_STEPS_MS = 60_000;
-/** Steps of different instances that are closer than this may be in either order. */
-const CLOCK_MARGIN_MS = 2000;
-/** A switchover that has had no step for this long is unrelated to a later failure. */
-const IDLE_SWITCHOVER_MS = 5000;
-
-interface FailoverDraft {
-  readonly steps: Step[];
-  readonly suspecting: Set<string>;
-  switched: Step | null;
-}
+/** The steps that only show that an instance has not heard of the successor yet, if they follow its announcement. */
+const OUTDATED_EVENTS: readonly StepKind[] = [...FAILURE_EVENTS, 'held-back', 'attempt-started', 'aborted'];
 
 /** The oldest failover comes first. */
-export function failoversOf(steps: readonly Step[], names = PLAIN_NAMES): Failover[] {
-  const drafts: FailoverDraft[] = [];
-  const current = new Map<string, FailoverDraft>();
-  for (const step of steps.toSorted((a, b) => a.timeMs - b.timeMs)) {
-    let draft = current.get(step.master);
-    if (draft === undefined || beginsAnother(step, draft)) {
-      // A vote may be reported before the start of its election.
-      if (STEPS[step.event].startsFailover !== true && step.event !== 'vote-cast') continue;
-      drafts.push((draft = { steps: [], suspecting: new Set(), switched: null }));
-      current.set(step.master, draft);
-    }
-    const isRecovery = step.event === 'cleared';
-    if (draft.switched !== null && isRecovery) continue;
-    draft.steps.push(step);
-    if (step.event === 'suspected' || step.event === 'fault') draft.suspecting.add(step.observer);
-    if (isRecovery && draft.suspecting.delete(step.observer) && draft.suspecting.size === 0)
-      current.delete(step.master);
-    if (step.event === 'switched' && draft.switched === null) {
-      draft.switched = step;
-      // The new master's next failure is another failover.
-      current.delete(step.replica);
-    }
-  }
-  return drafts
-    .filter((draft) => draft.steps.some(({ event }) => STEPS[event].startsFailover))
-    .map((draft) => failoverOf(draft, current.get(draft.steps[0].master) === draft, names));
+export function failoversOf(
+  steps: readonly Step[],
+  names = PLAIN_NAMES,
+  stateOf: (master: string) => MasterState = () => 'down',
+): Failover[] {
+  return outagesOf(steps)
+    .map((outage) => failoverOf(outage, names, stateOf(outage.steps[0].master)))
+    .filter((failover) => failover !== null);
 }
 
-/** Whether a step shows that the master has worked since the steps of the draft. */
-function beginsAnother(step: Step, draft: FailoverDraft): boolean {
-  const { event, timeMs, observer, heardMs = -Infinity } = step;
-  const { steps, switched } = draft;
-  const isFailure = FAILURE_EVENTS.includes(event);
-  if (switched !== null) return event === 'attempt-started' && timeMs - switched.timeMs > LATE_STEPS_MS;
-  if (!isFailure && event !== 'attempt-started') return false;
-  if (isSwitchover(draft)) return isAborted(draft) || timeMs - steps.at(-1)!.timeMs > IDLE_SWITCHOVER_MS;
-  if (!isFailure) return false;
-  // An instance that is cut off may have suspected the master long before it failed.
-  if (isOnlySuspicion(draft) && (event === 'fault' || heardMs > steps[0].timeMs + CLOCK_MARGIN_MS))
-    return true;
-  // An instance that has stopped never withdraws its suspicion.
-  const recovery = steps.findLast((each) => each.observer === observer);
-  return recovery?.event === 'cleared' && timeMs - recovery.timeMs > CLOCK_MARGIN_MS;
-}
-
-function isSwitchover({ steps }: FailoverDraft): boolean {
-  return !steps.some(({ event }) => FAILURE_EVENTS.includes(event));
-}
-
-/** Whether every instance that has started an attempt has aborted it. */
-function isAborted({ steps }: FailoverDraft): boolean {
-  const count = (kind: StepKind): number => steps.filter(({ event }) => event === kind).length;
-  return count('aborted') >= Math.max(1, count('attempt-started'));
-}
-
-function failoverOf(draft: FailoverDraft, isCurrent: boolean, names: Names): Failover {
-  const steps = timelineOf(inCausalOrder(draft.steps), names);
-  const [{ master, timeMs }] = steps;
+/** Null for the suspicion of an instance that was cut off. A failover that was held back stays, because the master may have been down. */
+function failoverOf(outage: Outage, names: Names, state: MasterState): Failover | null {
+  const isHeldBack = outage.isOver && outage.steps.some(({ event }) => event === 'held-back');
+  const isOpen = !outage.isOver && state === 'down';
+  if (isOnlySuspicion(outage) && !isOpen && !isHeldBack) return null;
+  const ordered = inCausalOrder(outage.steps);
+  const switchIndex =
+    outage.switched === null ? Infinity : ordered.findIndex(({ event }) => event === 'switched');
+  const current = ordered.filter(
+    ({ event }, index) => index < switchIndex || !OUTDATED_EVENTS.includes(event),
+  );
+  const steps = timelineOf(current, names);
+  const [{ master, timeMs, observerName }] = steps;
   const switched = steps.find(({ event }) => event === 'switched');
-  const isGivenUp = isSwitchover(draft) && (!isCurrent || isAborted(draft));
-  const epochAt = (kind: StepKind) => steps.findLast(({ event, epoch }) => event === kind && epoch)?.epoch;
+  const unreplaced = isSwitchover(outage)
+    ? outage.isOver || isAborted(outage)
+      ? 'aborted'
+      : 'open'
+    : isOpen
+      ? 'open'
+      : 'recovered';
+  // A successor that leads its own switchover reports it only after the wait for the master's last writes.
+  const isTimed = !isSwitchover({ steps }) || observerName !== names.instance(switched?.replica ?? '');
   const facts = {
     name: names.group(steps),
     master,
     successor: switched?.replica ?? null,
-    outcome: switched ? 'replaced' : isGivenUp ? 'aborted' : isCurrent ? 'open' : 'recovered',
-    epoch: switched === undefined ? null : (switched.epoch ?? epochAt('elected') ?? null),
+    outcome: switched ? 'replaced' : unreplaced,
+    epoch: switched
+      ? (steps.findLast(({ event }) => event === 'elected')?.epoch ?? switched.epoch ?? null)
+      : null,
     startMs: timeMs,
-    totalMs: switched?.offsetMs ?? null,
+    totalMs: switched && isTimed ? switched.offsetMs : null,
   } as const;
-  return { ...facts, title: titleOf(facts, names), phases: phasesOf(steps), steps };
+  const isBack = outage.isOver || state === 'serving';
+  return { ...facts, title: titleOf(facts, names, isBack), phases: isTimed ? phasesOf(steps) : [], steps };
 }
 
 function timelineOf(ordered: readonly Step[], names: Names): TimelineStep[] {
@@ -182,22 +145,6 @@ function silenceBefore({ silentMs = 0, ...suspicion }: Step): Step {
   };
 }
 
-/** Whether instances have suspected the master, and nothing has come of it. */
-function isOnlySuspicion({ steps }: { readonly steps: readonly Step[] }): boolean {
-  return steps.every(({ event }) => ['silent', 'suspected', 'held-back', 'cleared'].includes(event));
-}
-
-/**
- * Whether a failover is only the suspicion of a cut-off instance, while the master responds. A failover that was held back stays in the
- * history, because the master may have been down.
- */
-export function isFalseAlarm(failover: Failover, isMasterAnswering: boolean): boolean {
-  if (!isOnlySuspicion(failover)) return false;
-  return failover.outcome === 'open'
-    ? isMasterAnswering
-    : !failover.steps.some(({ event }) => event === 'held-back');
-}
-
 /** Merges equal steps into one, at the time of the first. `others` counts the further instances that have seen it. */
 export function joinedSteps({ steps }: Failover): (TimelineStep & { readonly others: number })[] {
   const joined = new Map<string, { first: TimelineStep; observers: Set<string> }>();
@@ -208,12 +155,16 @@ export function joinedSteps({ steps }: Failover): (TimelineStep & { readonly oth
   return [...joined.values()].map(({ first, observers }) => ({ ...first, others: observers.size - 1 }));
 }
 
-function titleOf(failover: Omit<Failover, 'title' | 'phases' | 'steps'>, names: Names): string {
+function titleOf(
+  failover: Omit<Failover, 'title' | 'phases' | 'steps'>,
+  names: Names,
+  isBack: boolean,
+): string {
   const { name, successor, outcome, epoch, totalMs } = failover;
   const master = names.instance(failover.master);
   const result = {
-    replaced: `${master} was replaced by ${names.instance(successor ?? '')} in ${formatDuration(totalMs ?? 0)}`,
-    recovered: `${master} came back`,
+    replaced: `${master} was replaced by ${names.instance(successor ?? '')} in ${totalMs === null ? 'a switchover' : formatDuration(totalMs)}`,
+    recovered: isBack ? `${master} came back` : `the outage of ${master} has ended`,
     aborted: `the switchover from ${master} was aborted`,
     open: `${master} is not replaced yet`,
   }[outcome];

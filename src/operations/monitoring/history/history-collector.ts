@@ -1,24 +1,21 @@
 /** Collects the steps of failovers from all instances, and keeps those of instances that restart. */
 import { formatAddress } from '../../../client/address.js';
 import { elementsOf } from '../../../client/reply.js';
-import { kindOf, STEPS } from '../../../failover/steps.js';
+import { kindOf } from '../../../failover/steps.js';
 import { addressIn, fieldsOfMap, numberIn, splitAddress } from '../../../client/printable-text.js';
 import { shardTitle, type Status } from '../model/status.js';
 import type { InstanceProbe } from '../reading/instance-probe.js';
 import type { Reading, Readings } from '../reading/instance-responses.js';
-import {
-  FAILURE_EVENTS,
-  failoversOf,
-  isFalseAlarm,
-  type Failover,
-  type Names,
-  type Step,
-} from './failovers.js';
+import { failoversOf, type Failover, type MasterState, type Names } from './failovers.js';
+import { FAILURE_EVENTS, type Step } from './outages.js';
 
 const MAX_LOCAL_STEPS = 2000;
 const MAX_PROCESSES = 2000;
 /** The margin after a process's start. INFO rounds the uptime to seconds, and a process needs some time for its first connections. */
-const START_MS = 2000;
+const START_MS = 3000;
+
+const ADDRESS = /(?:\[[\da-f:]+\]|[\w.-]+):\d+/g;
+const NODE_ID = /\b[0-9a-f]{40}\b/g;
 
 export class HistoryCollector {
   /** The reported steps, by the run id of the instance's process. */
@@ -59,27 +56,26 @@ export class HistoryCollector {
   }
 
   failovers(readings: Readings, status: Status): Failover[] {
-    const { byAddress, mode } = readings;
+    const { mode } = readings;
     const names = namesIn(readings, status);
     const addresses = addressesById(readings);
     const nameOfId = (id: string): string =>
       addresses.has(id) ? names.instance(addresses.get(id)!) : id.slice(0, 8);
     const steps = [...this.localSteps, ...[...this.stepsByProcess.values()].flat()]
       .filter(({ name }) => mode === 'cluster' || name === '' || readings.names.includes(name))
-      .map((step) => ({ ...step, text: textOf(step, names).replace(/\b[0-9a-f]{40}\b/g, nameOfId) }));
-    return failoversOf(steps, names).filter(
-      (failover) => !isFalseAlarm(failover, Boolean(byAddress.get(failover.master)?.response)),
-    );
+      .map((step) => {
+        const text = step.text.replace(ADDRESS, (address) => names.instance(address));
+        return { ...step, text: text.replace(NODE_ID, nameOfId) };
+      });
+    return failoversOf(steps, names, (master) => stateOf(master, status));
   }
 }
 
-/**
- * The text of a step. An instance's own text has the replica's address, so it is rebuilt from the fields if the replica has another name.
- */
-function textOf({ event, replica, text }: Step, names: Names): string {
-  const name = replica === '' ? '' : names.instance(replica);
-  const template = Object.values(STEPS[event].signals).find((words) => words?.includes('{member}'));
-  return name === replica || !template ? text : template.replace('{member}', () => name);
+/** The history alone cannot end an outage, because an instance that restarts forgets its suspicion. */
+function stateOf(master: string, { groups, members }: Status): MasterState {
+  if (groups.length > 0 && !groups.some((group) => group.master === master)) return 'former';
+  const { role, state } = members.find(({ address }) => address === master) ?? {};
+  return role === 'master' && state === 'up' ? 'serving' : 'down';
 }
 
 function namesIn({ mode, group, byAddress: readings }: Readings, { members, groups }: Status): Names {
@@ -120,15 +116,17 @@ function addressesById({ byAddress }: Readings): Map<string, string> {
 
 /** An instance counts a master's silence from its own start, so only a later time proves a contact. */
 function withLastContact(step: Step, observer: Reading | null): Step {
-  if (!FAILURE_EVENTS.includes(step.event)) return step;
-  const silentMs = step.silentMs ?? (step.event === 'suspected' ? timeoutOf(observer, step.name) : undefined);
   const info = observer?.lastResponse?.info;
+  const nowMicroseconds = numberIn(info, 'server_time_usec');
+  const uptimeMs = 1000 * (numberIn(info, 'uptime_in_seconds') ?? 0);
+  // The uptime is rounded, so this is the earliest possible start.
   const startedMs =
-    (numberIn(info, 'server_time_usec') ?? Infinity) / 1000 -
-    1000 * (numberIn(info, 'uptime_in_seconds') ?? 0);
+    nowMicroseconds === null ? undefined : Math.round(nowMicroseconds / 1000) - uptimeMs - 1000;
+  if (!FAILURE_EVENTS.includes(step.event)) return { ...step, startedMs };
+  const silentMs = step.silentMs ?? (step.event === 'suspected' ? timeoutOf(observer, step.name) : undefined);
   const heardMs = step.timeMs - (silentMs ?? 0);
-  const hasHeard = step.event !== 'confirmed' && heardMs > startedMs + START_MS;
-  return { ...step, silentMs, heardMs: hasHeard ? heardMs : undefined };
+  const hasHeard = step.event !== 'confirmed' && heardMs > (startedMs ?? Infinity) + START_MS;
+  return { ...step, silentMs, startedMs, heardMs: hasHeard ? heardMs : undefined };
 }
 
 /** The silence before a suspicion, for instances that do not report it: Redis and Valkey. */

@@ -151,12 +151,13 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
       if (response === null) this.readAllSoon();
       else this.fetchHistory(address);
       this.observer.update();
-      // A suspicion is shown only while the master does not respond.
-      this.showFailovers();
     }
     this.schedule('status', SETTLING_MS.status + this.survey.probes.size, () => {
+      const before = rolesIn(this.status);
       this.status = assess(this.survey.readings, this.cli);
       this.emit('status');
+      // Whether an outage has ended depends on the status.
+      if (rolesIn(this.status) !== before) this.showFailovers();
     });
   }
 
@@ -183,4 +184,8 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     };
     this.timers.set(name, this.platform.timers.after(delayMs, run));
   }
+}
+
+function rolesIn({ members }: Status): string {
+  return members.map(({ address, role, group, state }) => [address, role, group, state]).join();
 }

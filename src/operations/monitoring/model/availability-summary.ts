@@ -5,7 +5,7 @@ import { isGroupContext, processNames, type GroupContext } from './managed/membe
 import { isGroupWithheld } from './rules/members/data.js';
 import { criticalZones, survivesAnyZone } from './rules/members/placement.js';
 import { causedByFaulty, type AssessmentContext, type JudgedGroup } from './rules/rule.js';
-import type { Cause, Finding, FindingCode, Health } from './status.js';
+import { groupName, type Cause, type Finding, type FindingCode, type Health } from './status.js';
 import { hasAddress, nameIn, type Group, type Server } from './topology.js';
 import { acceptsClients } from './write-availability.js';
 
@@ -144,7 +144,10 @@ function service(context: AssessmentContext, causes: readonly Cause[]): string {
   if (unknown.length > 0 && !isManaged)
     return `The master${whereOf(unknown)} is running, but it is unknown whether it accepts writes.`;
   if (has('wrong-master')) return 'Not all clients are sent to the right master.';
-  if (has('split-brain')) return 'Their data diverge, and one side will lose its writes.';
+  if (has('split-brain'))
+    return groups.some(({ risks }) => risks.some(({ isResolving }) => isResolving))
+      ? `${serves}, but writes that bypass the sentinels may be lost.`
+      : 'Their data diverge, and one side will lose its writes.';
   if (mode === 'standalone')
     return `${isOne ? 'It is' : 'The masters are'} available, but it is unknown whether anything would fail over.`;
   const endangered = groups.filter(({ verdict }) => verdict.health !== 'healthy');
@@ -195,6 +198,5 @@ function zoneTolerance({ group, groups }: GroupContext): string {
 function namesOf(groups: Groups, { readings }: AssessmentContext): string {
   const isCluster = readings.mode === 'cluster';
   if (groups.length > 3) return counted(groups.length, isCluster ? 'shard' : 'master');
-  const areRanges = isCluster && groups.every(({ isNamedShard }) => isNamedShard !== true);
-  return `${areRanges ? 'the slots ' : ''}${enumerated(groups.map(({ name }) => name))}`;
+  return enumerated(groups.map(groupName)).replaceAll(/(?<!^)the slots /g, '');
 }

@@ -3,7 +3,7 @@ import { maxOf } from '../../../base/platform/arrays.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { listed } from '../../../base/text/format.js';
 import { formatAddress } from '../../../client/address.js';
-import { rangesOf, rangeText, slotCountIn, type NodeView } from '../../../client/cluster-nodes.js';
+import { rangesOf, rangeText, type NodeView } from '../../../client/cluster-nodes.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import {
   isResponding,
@@ -64,7 +64,7 @@ export function clusterTopology(
     const replicas = nodes.filter(({ line }) => line.masterId === master.id);
     return {
       name: further.length === 0 ? first : `${first}+${further.length}`,
-      ownedSlots: slotCountIn({ slots: [first, ...further] }),
+      slots: [first, ...further],
       claimants: deposed.filter(({ line }) => overlap(line.slots, [first, ...further])),
       ...shard(master, replicas, masters),
     };

@@ -33,6 +33,8 @@ export interface Risk {
   readonly causedBy?: readonly FindingRef[];
   readonly explains?: readonly FindingRef[];
   readonly evidence?: readonly Fact[];
+  /** The voters are about to end this risk. */
+  readonly isResolving?: boolean;
 }
 
 export function* risksOf(election: Election, group: Group): Iterable<Risk> {

@@ -1,15 +1,19 @@
 /** Several servers of one group that accept writes. All but one of them lose those writes when the group heals. Pure. */
 import { enumerated } from '../../../base/text/format.js';
-import { splitAddress } from '../../../client/printable-text.js';
+import { numberIn, splitAddress } from '../../../client/printable-text.js';
 import { isResponding } from '../reading/instance-responses.js';
 import type { AdviceWriter } from './advice/advice-writer.js';
 import { advice, type Step } from './advice/step.js';
+import { holdAt } from './data-loss-guard-status.js';
 import { acceptsWrites } from './facts/observed-fact.js';
 import type { Risk } from './failover-risks.js';
 import { effectsAt, failoverEffects } from './rules/rule.js';
-import { viewOf } from './sentinel-views.js';
+import { isWatched, viewOf, watchersOf } from './sentinel-views.js';
 import type { Group, Server } from './topology.js';
 import { lacksReplicas } from './write-availability.js';
+
+/** Stock sentinels demote a master about ten seconds after they have reconnected to it. */
+const DEMOTION_SECONDS = 20;
 
 export function* splitBrain(group: Group): Iterable<Risk> {
   const { name, master, replicas, claimants = [], voters } = group;
@@ -24,19 +28,33 @@ export function* splitBrain(group: Group): Iterable<Risk> {
     rivals.some(({ address }) => address === viewOf(voter, name)?.master),
   );
   const senders = misled.length === 0 ? '' : `, and clients that ask ${namesOf(misled)} are sent there`;
+  const explains = [
+    ...effectsAt([...rivals, ...misled], 'disagreement', 'broken-replication'),
+    ...failoverEffects(group),
+    ...effectsAt([master], 'no-replica'),
+  ];
+  const isResolving = misled.length === 0 && rivals.every((rival) => isBeingDemoted(rival, group));
+  const wait = advice('Wait a few seconds, and check again.');
   yield {
     code: 'split-brain',
-    title: `Split brain: ${namesOf(members)} ${state}`,
-    text: `the group has chosen ${master.name}, so the writes that only ${namesOf(rivals)} ${rivals.length === 1 ? 'has' : 'have'} will be lost when it heals${senders}`,
-    members,
+    title: isResolving
+      ? `${namesOf(rivals)} ${rivals.length === 1 ? 'has restarted as a master, and is' : 'have restarted as masters, and are'} being demoted`
+      : `Split brain: ${namesOf(members)} ${state}`,
+    text: `the group has chosen ${master.name}, so the writes that only ${namesOf(rivals)} ${rivals.length === 1 ? 'has' : 'have'} will be lost${isResolving ? '' : ' when it heals'}${senders}`,
+    members: isResolving ? rivals : members,
     evidence,
-    fix: (adviceWriter) => rivals.flatMap((rival) => rescueSteps(rival, group, adviceWriter)),
-    explains: [
-      ...effectsAt([...rivals, ...misled], 'disagreement', 'broken-replication'),
-      ...failoverEffects(group),
-      ...effectsAt([master], 'no-replica'),
-    ],
+    fix: (adviceWriter) =>
+      isResolving ? [wait] : rivals.flatMap((rival) => rescueSteps(rival, group, adviceWriter)),
+    explains,
+    isResolving,
   };
+}
+
+/** Whether a server has just restarted from a file that calls it a master, and no guard keeps the sentinels from correcting that. */
+function isBeingDemoted(rival: Server, group: Group): boolean {
+  const [own, ofMaster] = [rival, group.master].map(({ info }) => numberIn(info, 'uptime_in_seconds') ?? NaN);
+  const isHeld = watchersOf(group).some(({ view }) => holdAt(view, rival, group.master) !== null);
+  return isWatched(group) && !isHeld && own < Math.min(DEMOTION_SECONDS, ofMaster - 1);
 }
 
 /** Without a trial write, a master counts unless its INFO shows that it refuses. A durable one needs replicas to acknowledge a write. */

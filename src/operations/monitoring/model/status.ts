@@ -3,6 +3,7 @@
  * plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
  */
 import { counted } from '../../../base/text/format.js';
+import { slotCountIn } from '../../../client/cluster-nodes.js';
 import type { AwaitedVoterState, Wait } from '../../../failover/durable/unavailability-reason.js';
 import type { OverloadReport } from '../../../member/model/overload-report.js';
 import type { Action } from './advice/step.js';
@@ -60,9 +61,24 @@ export function nameOfServer({ served }: Status, address: string): string {
   return served?.find(({ addresses }) => addresses.includes(address))?.name ?? address;
 }
 
-/** `Slots 0-5460`, or `shard-1 (4096 slots)`. */
-export function shardTitle({ name, slotCount }: Pick<GroupStatus, 'name' | 'slotCount'>): string {
-  return slotCount === undefined ? `Slots ${name}` : `${name} (${counted(slotCount, 'slot')})`;
+/** More ranges than this are shown as their number of slots. */
+const MAX_SHOWN_RANGES = 3;
+
+/** `Slots 0-5460`, `Slots 0, 5461-5560`, `5562 slots from 0`, or `shard-1 (4096 slots)`. */
+export function shardTitle({
+  name,
+  slotCount,
+  slots = [name],
+}: Pick<GroupStatus, 'name' | 'slotCount' | 'slots'>): string {
+  if (slotCount !== undefined) return `${name} (${counted(slotCount, 'slot')})`;
+  return slots.length > MAX_SHOWN_RANGES
+    ? `${slotCountIn({ slots })} slots from ${parseInt(name)}`
+    : `Slots ${slots.join(', ')}`;
+}
+
+/** The name of a group within a sentence, such as `mymaster`, `shard-1` or `the slots 0-5460`. */
+export function groupName({ name, slots }: Pick<GroupStatus, 'name' | 'slots'>): string {
+  return slots === undefined ? name : `the ${shardTitle({ name, slots }).toLowerCase()}`;
 }
 
 export interface BackupStatus {
@@ -151,6 +167,8 @@ export interface GroupStatus {
   readonly name: string;
   /** Only with `--shards`. */
   readonly slotCount?: number;
+  /** The ranges of a cluster's master, such as `0-5460`; absent with `--shards`. */
+  readonly slots?: readonly string[];
   readonly master: string;
   readonly replicas: readonly string[];
   readonly isDurable: boolean;

@@ -59,10 +59,9 @@ export interface ForeignServer extends Hold {
 
 export interface Group {
   readonly name: string;
-  /** Only in a cluster. */
-  readonly ownedSlots?: number;
-  /** The name is that of a shard of `--shards`, and not a range of slots. */
-  readonly isNamedShard?: boolean;
+  /** The ranges of a cluster's master. A shard of `--shards` has only their size, because it is known by its name. */
+  readonly slots?: readonly string[];
+  readonly slotCount?: number;
   readonly master: Server;
   readonly replicas: readonly Candidate[];
   /** Only under sentinels: servers at the addresses of replicas that are not known to be the group's. They are not among the replicas. */

@@ -6,6 +6,7 @@
  * except where a member knows the reason.
  */
 import { formatAddress } from '../../../../client/address.js';
+import { slotCountIn } from '../../../../client/cluster-nodes.js';
 import {
   addressIn,
   listedReplicas,
@@ -27,6 +28,7 @@ import {
 } from '../../reading/instance-responses.js';
 import { clusterTopology } from '../cluster-topology.js';
 import { FAILOVER_MS, replicaOf, serverOf } from '../sentinel-topology.js';
+import { groupName } from '../status.js';
 import {
   compareAddresses,
   hasAddress,
@@ -109,7 +111,7 @@ function withMemberNames(topology: Topology, group: ReportedGroup): Topology {
   const server = <Instance extends Server>(each: Instance, ifLost = 'a lost server'): Instance =>
     named(each, hasAddress(each) ? nameOfServer(group, each) : ifLost);
   const groups = topology.groups.map((each) => {
-    const shard = each.isNamedShard === true ? each.name : `the slots ${each.name}`;
+    const shard = groupName(each);
     const master = server(each.master, `the lost master of ${shard}`);
     return {
       ...each,
@@ -149,7 +151,10 @@ function withShardNames(topology: Topology, group: ReportedGroup): Topology {
     unmatched.length === 1 && shards.filter((shard) => !shard).length === 1 ? unmatched[0] : undefined;
   const groups = topology.groups.map((each, index) => {
     const shard = shards[index] ?? remaining;
-    return shard === undefined ? each : { ...each, name: shardName(shard), isNamedShard: true };
+    const { slots = [], ...rest } = each;
+    return shard === undefined
+      ? each
+      : { ...rest, name: shardName(shard), slotCount: slotCountIn({ slots }) };
   });
   return { ...topology, groups: groups.sort((a, b) => compareAddresses(a.name, b.name)) };
 }

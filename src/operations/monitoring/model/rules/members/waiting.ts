@@ -171,7 +171,7 @@ export function* outageReasons(context: GroupContext): Explanations {
       .flatMap(({ name, conditions }) => (shardOf(name, context) === shard ? conditions : []))
       .find(({ kind }) => kind === 'outage');
     if (outage === undefined) continue;
-    const reason = inShard(outage.text, shard.isNamedShard === true ? shard.name : undefined);
+    const reason = inShard(outage.text, shard.slotCount === undefined ? undefined : shard.name);
     yield {
       title: 'The servers wait',
       reason,
