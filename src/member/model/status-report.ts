@@ -174,7 +174,12 @@ const backupShape = v.object({
   isStandby: v.boolean(),
   /** The latest restorable point in time that this member knows of. */
   newestMs: v.nullable(count),
+  /** When a follower last read the archive to find that point, which may then be older than one that was known before. */
+  checkedMs: v.optional(count),
+  /** The last problem of this member's follower, until a later restore point is stored. */
   problem: v.nullable(v.string()),
+  /** Present while this member's marker is in the backup directory: the members whose markers are not. */
+  unsharedWith: v.optional(names),
 });
 export type BackupReport = Shaped<typeof backupShape>;
 
@@ -350,6 +355,8 @@ export const reportShape = v.object({
   changedSettings: v.array(v.string()),
   /** Only with `--backup`. */
   backup: v.optional(backupShape),
+  /** The last backup state of the listed members that have `--backup` and no longer respond. */
+  silentBackups: v.optional(v.array(v.object({ name: memberName, backup: backupShape }))),
   /** Changes with the slow log of the member's servers, so that its peers fetch the new entries immediately. */
   slowLogSerial: v.optional(count),
   layoutVote: v.optional(layoutVoteShape),

@@ -18,3 +18,28 @@ export async function request(
   if (response.status === 401) login.abort(new Error('The password is no longer accepted.'));
   return response;
 }
+
+/**
+ * Resolves to the body of a successful response.
+ * @throws an error whose message is a sentence
+ */
+export async function requestText(path: string, method: string, timeoutMs: number): Promise<string> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  const read = async (): Promise<[Response, string]> => {
+    const response = await request(path, { method, signal });
+    return [response, await response.text()];
+  };
+  const [{ ok, status, headers }, text] = await read().catch((cause: unknown) => {
+    const reason = signal.aborted
+      ? `Vedette has not replied in ${timeoutMs / 1000} seconds.`
+      : 'The connection to vedette has failed.';
+    throw new Error(reason, { cause });
+  });
+  if (ok) return text;
+  // The error page of a reverse proxy is HTML.
+  throw new Error(
+    headers.get('content-type')?.startsWith('text/plain')
+      ? text
+      : `The request gets the HTTP status ${status}.`,
+  );
+}

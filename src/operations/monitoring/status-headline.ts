@@ -9,6 +9,7 @@ import {
   type FindingCode,
   type GroupStatus,
   type MigrationStatus,
+  type OpenAccess,
   type Status,
 } from './model/status.js';
 
@@ -89,6 +90,15 @@ export function forecastsOf(groups: readonly GroupStatus[]): { own: string[]; sh
       return `${start}, ${clause}`;
     }),
   };
+}
+
+/** Null if nothing is open. */
+export function openAccessText({ sentinels, buses }: OpenAccess): string | null {
+  if (sentinels.length > 0)
+    return `No password protects the ${sentinels.length === 1 ? 'sentinel' : 'sentinels'} ${enumerated(sentinels)}, so anybody who can connect can redirect the clients.`;
+  if (buses.length > 0)
+    return `The cluster bus of ${enumerated(buses)} accepts anybody who can connect, and such a peer can take over slots.`;
+  return null;
 }
 
 /** Formats a fact, such as `false: a accepts writes (OOM at a trial write, 200 ms ago)`. */

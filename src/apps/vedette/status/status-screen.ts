@@ -106,20 +106,20 @@ export function printStatus(
 function printRescuedFiles(screen: OutputPrinter, files: Status['rescuedFiles'], showsAll: boolean): void {
   if (files.length === 0) return;
   const { bold, dim } = screen.colors;
-  const advice =
-    "Each command adds a file's missing keys or repeats its writes. Inspect the file first, and run the command on its machine.";
+  const advice = [
+    files.some(({ command }) => command !== null) &&
+      "A restore adds a file's missing keys, and --pipe repeats its writes, so inspect the file first.",
+    files.some(({ inspectCommand }) => inspectCommand) &&
+      'No server can be sent an AOF or a part of one, so its command only shows the data.',
+    "Run each command on the file's machine.",
+  ];
   screen.line();
-  screen.line(
-    wrap(
-      `${bold('Rescued files:')} ${files.some(({ command }) => command !== null) ? advice : ''}`.trimEnd(),
-      2,
-      0,
-    ),
-  );
+  screen.line(wrap(`${bold('Rescued files:')} ${advice.filter(Boolean).join(' ')}`, 2, 0));
   const shown = showsAll ? files : files.slice(0, MAX_FILES);
-  for (const { server, path, reason, sizeBytes, command } of shown) {
+  for (const { server, path, reason, sizeBytes, command, inspectCommand } of shown) {
     screen.line(`  ${wrap(`${server}: ${path} (${reason}, ${formatBytes(sizeBytes)}).`, 4, 2)}`);
-    if (command !== null) screen.line(dim(withLineContinuations(command)));
+    const next = command ?? inspectCommand;
+    if (next !== undefined) screen.line(dim(withLineContinuations(next)));
   }
   if (shown.length < files.length)
     screen.indented(`and ${files.length - shown.length} more; --all shows them`, 4);

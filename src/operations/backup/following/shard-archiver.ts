@@ -113,6 +113,12 @@ export class ShardArchiver {
     return await this.queue.end();
   }
 
+  /** The snapshots that the next restore points depend on. */
+  get bases(): Manifest[] {
+    const ids = [...this.streams.values()].map(({ base }) => base?.id);
+    return this.manifests.filter(({ id }) => ids.includes(id));
+  }
+
   /** Replaces this recorder's view of the archive with a fresh one. Its own later additions stay. */
   async refresh(read: () => Promise<ArchiveContents>): Promise<void> {
     const [manifestCount, storedCount] = [

@@ -24,6 +24,14 @@ type Addressee = 'server' | 'sentinel';
 /** The start of a command of vedette-cli with its login, as shell text. */
 export type CliPrefixes = Readonly<Record<Addressee | 'withoutLogin', string>>;
 
+interface Wait {
+  /** Shell patterns for the reply to INFO. */
+  readonly done: string;
+  readonly failed?: string;
+  readonly limitSeconds: number;
+  readonly subject: string;
+}
+
 type NoteText = (names: string) => string;
 
 export class HardeningScript {
@@ -62,6 +70,23 @@ export class HardeningScript {
       this.permissions[addressee].add(args[0] === 'INFO' ? '+info' : `+${args[0]}|${args[1]}`.toLowerCase());
     const { host, port } = splitAddress(address);
     return `${this.prefixes[isOpen ? 'withoutLogin' : addressee]} ${line([...options, '-h', host, '-p', port, ...args])}`;
+  }
+
+  /** Polls INFO once a second. The script ends with an error unless a reply shows the success in time. */
+  waitFor(server: Peer, section: string, { done, failed, limitSeconds, subject }: Wait): string {
+    const fail = (outcome: string): string =>
+      `{ ${line(['echo', `${subject} at ${server.address} ${outcome}. See its log.`])} >&2; exit 1; }`;
+    const cases = [
+      `${done}) break;;`,
+      ...(failed === undefined ? [] : [`${failed}) ${fail('has failed')};;`]),
+    ];
+    const body = [
+      `info=$(${this.command(server, ['INFO', section])}) || ${fail('cannot be checked')}`,
+      `case $info in ${cases.join(' ')} esac`,
+      `[ $((seconds += 1)) -le ${limitSeconds} ] || ${fail(`has not finished in ${limitSeconds} seconds`)}`,
+      'sleep 1',
+    ];
+    return `seconds=0; while :; do ${body.join('; ')}; done`;
   }
 
   set(server: Peer, name: string, value: string | number): string {

@@ -2,10 +2,10 @@
 import { enumerated } from '../../../base/text/format.js';
 import { topologyOf } from '../model/assess-topology.js';
 import { addressesOf, allServers, serversOf } from '../model/topology.js';
-import type { Finding, Status } from '../model/status.js';
+import type { Finding, OpenAccess, Status } from '../model/status.js';
 import { settingOf, type Group, type Peer, type Server } from '../model/topology.js';
 import type { TopologySurvey } from '../reading/topology-survey.js';
-import type { OpenAccess } from './unauthenticated-access.js';
+
 import { peerUsersOf, planHardening } from './plan.js';
 import type { CliPrefixes, Hardening } from './hardening-script.js';
 import { queryServerFacts, type ServerFacts } from './server-facts.js';

@@ -1,18 +1,11 @@
 /** Finds the sentinels and cluster buses that require no login. Only what an instance itself shows counts. */
 import { ClientConnection, replyOrError, type ClientPlatform } from '../../../client/connection.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
-import { enumerated } from '../../../base/text/format.js';
+import type { OpenAccess } from '../model/status.js';
 import { compareAddresses } from '../model/topology.js';
 import { fieldsOfMap, splitAddress } from '../../../client/printable-text.js';
 import type { InstanceProbe } from '../reading/instance-probe.js';
 import type { TopologySurvey } from '../reading/topology-survey.js';
-
-export interface OpenAccess {
-  /** The sentinels that accept administrative commands without a login. */
-  readonly sentinels: readonly string[];
-  /** The nodes whose buses need neither a secret nor a certificate. */
-  readonly buses: readonly string[];
-}
 
 /** @param hasCertificate this program presents a client certificate, which may be all that a sentinel requires */
 export async function findOpenAccess(
@@ -40,15 +33,6 @@ export async function findOpenAccess(
     sentinels: hasCertificate ? [] : await openOf('sentinel', (probe) => isSentinelOpen(platform, probe)),
     buses: await openOf('node', isBusOpen),
   };
-}
-
-/** Null if nothing is open. */
-export function openAccessText({ sentinels, buses }: OpenAccess): string | null {
-  if (sentinels.length > 0)
-    return `No password protects the ${sentinels.length === 1 ? 'sentinel' : 'sentinels'} ${enumerated(sentinels)}, so anybody who can connect can redirect the clients.`;
-  if (buses.length > 0)
-    return `The cluster bus of ${enumerated(buses)} accepts anybody who can connect, and such a peer can take over slots.`;
-  return null;
 }
 
 /** ACL LIST only reads, and is refused to a default user that is meant only for discovery. Before Redis 6 it is unknown. */

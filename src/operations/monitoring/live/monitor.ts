@@ -3,10 +3,11 @@ import { EventEmitter } from 'eventemitter3';
 import type { HostAndPort } from '../../../client/address.js';
 import { STEPS } from '../../../failover/steps.js';
 import type { Timer } from '../../../base/platform/platform.js';
+import { findOpenAccess } from '../hardening/unauthenticated-access.js';
 import { HistoryCollector } from '../history/history-collector.js';
 import type { Failover, Step } from '../history/failovers.js';
 import { assess } from '../model/assess-topology.js';
-import type { Status } from '../model/status.js';
+import type { OpenAccess, Status } from '../model/status.js';
 import { splitAddress } from '../../../client/printable-text.js';
 import type { InstanceProbe, ProbePlatform } from '../reading/instance-probe.js';
 import type { Reading } from '../reading/instance-responses.js';
@@ -19,6 +20,8 @@ const MIN_ROUND_MS = 1000;
 const ROUND_MS_PER_MEMBER = 20;
 /** This many instances get a full reading in each round, in turn. */
 const FULL_READINGS = 10;
+/** The check for instances without a password is rare, because a protected sentinel counts it as an error. */
+const ACCESS_CHECK_MS = 30_000;
 /** Changes within this time are shown together. */
 const SETTLING_MS = { failovers: 2, status: 50 };
 
@@ -30,6 +33,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   private readonly timers = new Map<string, Timer>();
   /** The latest epoch of each sentinel, and that of its latest election for each master. */
   private readonly epochs = new Map<string, string | undefined>();
+  private openAccess: OpenAccess | undefined;
   private rounds = 0;
   private isStopped = false;
 
@@ -56,7 +60,9 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
 
   /** Resolves when all members have been read. */
   async start(): Promise<void> {
-    this.status = assess(await this.survey.readAll(), this.cli);
+    await this.survey.readAll();
+    await this.checkAccess();
+    this.assess();
     await Promise.all([...this.survey.probes.values()].map((probe) => this.historyCollector.fetch(probe)));
     this.failovers = this.historyCollector.failovers(this.survey.readings, this.status);
     this.survey.on('reading', (probe, previous) => this.applyReading(probe, previous));
@@ -75,6 +81,18 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     this.survey.close();
     for (const timer of this.timers.values()) timer.cancel();
     this.observer.stop();
+  }
+
+  private assess(): void {
+    const status = assess(this.survey.readings, this.cli);
+    this.status = { ...status, openAccess: status.health === 'down' ? undefined : this.openAccess };
+  }
+
+  /** Members set the passwords of their instances themselves. */
+  private async checkAccess(): Promise<void> {
+    if (this.survey.target.group !== undefined) return;
+    this.openAccess = await findOpenAccess(this.platform, this.survey, this.cli.includes('--cert'));
+    this.schedule('access', ACCESS_CHECK_MS, () => void this.checkAccess());
   }
 
   /** The voters that respond. If a voter's host has restarted, its old subscription is dead without any sign of it. */
@@ -154,7 +172,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     }
     this.schedule('status', SETTLING_MS.status + this.survey.probes.size, () => {
       const before = rolesIn(this.status);
-      this.status = assess(this.survey.readings, this.cli);
+      this.assess();
       this.emit('status');
       // Whether an outage has ended depends on the status.
       if (rolesIn(this.status) !== before) this.showFailovers();

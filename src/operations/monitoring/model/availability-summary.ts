@@ -2,7 +2,7 @@
 import { counted, enumerated, listed } from '../../../base/text/format.js';
 import { hasLostData } from './data-loss-guard-status.js';
 import { isGroupContext, processNames, type GroupContext } from './managed/members.js';
-import { isGroupWithheld } from './rules/members/data.js';
+import { isGroupWithheld } from './rules/members/other-dataset.js';
 import { criticalZones, survivesAnyZone } from './rules/members/placement.js';
 import { causedByFaulty, type AssessmentContext, type JudgedGroup } from './rules/rule.js';
 import { groupName, type Cause, type Finding, type FindingCode, type Health } from './status.js';
@@ -11,6 +11,8 @@ import { acceptsClients } from './write-availability.js';
 
 /** The titles of these findings say more than the forecast of a failover. */
 const HEADLINE_FINDINGS: readonly FindingCode[] = ['split-brain', 'no-sentinels'];
+
+const BACKUP_FINDINGS: readonly FindingCode[] = ['old-backup', 'split-backup'];
 
 export function summaryOf(
   health: Health,
@@ -180,10 +182,11 @@ function tolerance(serves: string, context: GroupContext, causes: readonly Cause
     return 'The servers are running, but it is unknown whether clients can reach them.';
   if (hanging.length > 0) return `${serves} through its other members.`;
   if (codes.includes('machine-fault')) return `${serves}, but a network link or a clock needs repair.`;
-  const risks = causes.flatMap((cause) => (cause.severity === 'at-risk' ? cause.codes.join() : []));
-  if (risks.some((code) => code !== 'old-backup' && code !== 'majority-in-one-zone'))
+  const risks = causes.filter(({ severity }) => severity === 'at-risk').flatMap((cause) => cause.codes);
+  if (risks.some((code) => !BACKUP_FINDINGS.includes(code) && code !== 'majority-in-one-zone'))
     return `${serves}, but may not survive another failure.`;
-  if (risks.includes('old-backup')) return `${serves}, but its latest writes could not be restored.`;
+  if (risks.some((code) => BACKUP_FINDINGS.includes(code)))
+    return `${serves}, but its latest writes could not be restored.`;
   return `${serves}, and can tolerate the loss of ${absent.length > 0 ? 'one more member' : 'any one member'}${zoneTolerance(context)}.`;
 }
 

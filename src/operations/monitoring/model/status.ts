@@ -29,6 +29,8 @@ export interface Status {
   readonly outlook: string;
   /** One sentence on the cost of a crash and of a partition. Only for healthy groups that are manually configured and not durable. */
   readonly exposure?: string;
+  /** The instances that need no login. Only for manually configured ones, and not during an outage. */
+  readonly openAccess?: OpenAccess;
   /** Only for `vedette serve`: its members, whose servers and ports for Sentinel clients are in `members`. */
   readonly served?: readonly ManagedMemberStatus[];
   /** The state of the backup; only for members of `vedette serve` with `--backup`. */
@@ -39,6 +41,13 @@ export interface Status {
   readonly rescuedFiles: readonly RescuedFileStatus[];
 }
 
+export interface OpenAccess {
+  /** The sentinels that accept administrative commands without a login. */
+  readonly sentinels: readonly string[];
+  /** The nodes whose buses need neither a secret nor a certificate. */
+  readonly buses: readonly string[];
+}
+
 export interface RescuedFileStatus {
   /** The name of the server on whose machine the file is. */
   readonly server: string;
@@ -47,6 +56,8 @@ export interface RescuedFileStatus {
   readonly sizeBytes: number;
   /** The shell command that adds the file's data to the group; null for an AOF or a part of one. */
   readonly command: string | null;
+  /** For a file without that command: the one that shows its contents. */
+  readonly inspectCommand?: string;
 }
 
 export interface MigrationStatus {
@@ -259,6 +270,7 @@ export const FINDING_CODES = [
   'certificate',
   'failed-migration',
   'old-backup',
+  'split-backup',
   'other-dataset',
   'open-slot',
   'no-persistence',

@@ -16,11 +16,12 @@ import { blockedPromotions, blockedResync, lostHistories, serversAhead, stranger
 import { differentData, disagreements } from './disagreements.js';
 import { downInstances } from './down-instances.js';
 import { certificates, differentClocks, smallDisks } from './machines.js';
+import { oldBackup, splitBackup } from './members/backup.js';
 import { measuredFaults, onlyCopies, reportedConditions, unformedGroup } from './members/conditions.js';
-import { oldBackup, otherData } from './members/data.js';
 import { differentConfigurations, differentPasswordFiles, openClients } from './members/files.js';
 import { brokenLinks, brokenVotes } from './members/links.js';
 import { differentMemberLists, externalReplicas, smallGroup } from './members/membership.js';
+import { otherData } from './members/other-dataset.js';
 import { sharedMachines, sharedZone } from './members/placement.js';
 import { hangingMembers, memberFaults, silentPorts } from './members/processes.js';
 import { loadingServers, lostCopies, outageReasons } from './members/waiting.js';
@@ -148,6 +149,7 @@ const RULES: readonly Rule[] = [
   each('blocked-by-guard', 'advice', watchedGroups, strangers),
   once('other-dataset', 'at-risk', served, otherData),
   once('old-backup', 'at-risk', served, oldBackup),
+  once('split-backup', 'at-risk', served, splitBackup),
   // The files of sentinels and nodes
   each('loopback-address', 'advice', watchedGroups, loopbackMasters),
   each('wrong-master', 'at-risk', watchedGroups, monitoredReplicas),

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import {
   failoversOf,
-  isFalseAlarm,
   joinedSteps,
+  type MasterState,
   type Step,
 } from '../../../../../src/operations/monitoring/history/failovers.js';
 import { FailoverCounters } from '../../../../../src/operations/monitoring/web/failover-counters.js';
@@ -46,14 +46,11 @@ test('without a promotion no time counts as the announcement', () => {
 
 test('a sentinel without a quorum raises a false alarm only while the master answers', () => {
   const steps = [step(0, 's:1', 'suspected'), step(1000, 's:1', 'held-back')];
-  const [[open], [ended]] = [steps, [...steps, step(5000, 's:1', 'cleared')]].map((each) =>
-    failoversOf(each),
-  );
-  expect([isFalseAlarm(open, true), isFalseAlarm(open, false), isFalseAlarm(ended, true)]).toEqual([
-    true,
-    false,
-    false,
-  ]);
+  const outcomes = (all: readonly Step[], state: MasterState): string[] =>
+    failoversOf(all, undefined, () => state).map(({ outcome }) => outcome);
+  expect(outcomes(steps, 'serving')).toEqual([]);
+  expect(outcomes(steps, 'down')).toEqual(['open']);
+  expect(outcomes([...steps, step(5000, 's:1', 'cleared')], 'serving')).toEqual(['recovered']);
 });
 
 test('an old suspicion does not lengthen the detection of a later fault', () => {
