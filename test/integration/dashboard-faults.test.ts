@@ -1,20 +1,13 @@
 /** The dashboard in a browser, while the topology fails. */
-import type { Locator, Page } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Status } from '../../src/operations/monitoring/model/status.js';
-import { newPage, serve, untilHeadline } from '../support/dashboard.js';
+import { namesOf, opened, press, untilHeadline } from '../support/dashboard.js';
 import { addressOf, WAIT } from '../support/monitoring.js';
 import { needs } from '../support/programs.js';
 import { Deployment, LOGINS, PASSWORD, wordsOf } from './mistakes/deployment.js';
 
 const QUICK_SYNC = 'repl-diskless-sync-delay 0';
-
-async function opened(command: string): Promise<Page> {
-  const url = await serve(command);
-  const page = await newPage();
-  await page.goto(url);
-  return page;
-}
 
 /** `vedette watch` gets only the first of three sentinels. */
 async function watchedGroup(): Promise<{ deployment: Deployment; page: Page }> {
@@ -27,14 +20,6 @@ async function watchedGroup(): Promise<{ deployment: Deployment; page: Page }> {
   await expect.poll(() => page.locator('.member.up').count(), WAIT).toBe(6);
   await untilHeadline(page, /^Healthy/);
   return { deployment, page };
-}
-
-async function namesOf(cards: Locator): Promise<string[]> {
-  return cards.locator('header b').allTextContents();
-}
-
-function press(page: Page, button: string, name: string): Promise<void> {
-  return page.getByLabel(name, { exact: true }).getByRole('button', { name: button }).click();
 }
 
 test('the page of `up serve` shows the proxy, and its buttons kill and restart a member', async () => {

@@ -52,7 +52,7 @@ export const PARTS = {
   seeds: within(
     'simulation',
     'seeds/pairs/ verdict-seeds advice-seeds volume-seeds growth',
-    'verdict advice operator',
+    'verdict advice headline operator',
   ),
   // Property tests over all commands, all directives, and large or damaged snapshots.
   properties: within(
@@ -85,7 +85,7 @@ export const PARTS = {
     ),
     ...within(
       'unit/operations/monitoring',
-      'one-finding-per-cause',
+      'one-finding-per-cause history/outages.members',
       'findings-name-the-true-cause two-causes waiting-group model/predicted-next-failure model/advice/safe-advice',
     ),
   ],
@@ -110,6 +110,7 @@ export const PARTS = {
   mistakes: within(
     'integration',
     'mistakes/ verdict-with-stock prometheus dashboard-faults dashboard-connection',
+    'dashboard-controls dashboard-history dashboard-backup',
   ),
   // Restores, MinIO and the faults of other providers, and a careless operator in virtual time.
   backups: [

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { chromium, type BrowserContextOptions, type Page } from 'playwright-core';
+import { chromium, type BrowserContextOptions, type Locator, type Page } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
 import { ROOT } from './documentation.js';
 import { WAIT } from './monitoring.js';
@@ -12,13 +12,18 @@ export const env = { ...process.env, PATH: `${join(ROOT, 'bin')}:${process.env.P
 
 /** Runs a command until the end of the test. Resolves to the address of its dashboard. */
 export async function serve(command: string): Promise<string> {
+  return (await started(command)).url;
+}
+
+/** As {@link serve}, with the output up to that address. */
+export async function started(command: string): Promise<{ url: string; output: string }> {
   const child = spawn('sh', ['-c', `exec ${command}`], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
   onTestFinished(async () => void (child.kill() && (await ended)));
   let output = '';
   child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
   await expect.poll(() => output, WAIT).toMatch(/page +http.*\n/);
-  return /page +(\S+)/.exec(output)![1];
+  return { url: /page +(\S+)/.exec(output)![1], output };
 }
 
 /** An uncaught error of the page fails the test. */
@@ -36,4 +41,19 @@ export async function newPage(options: BrowserContextOptions = {}): Promise<Page
 
 export async function untilHeadline(page: Page, pattern: RegExp): Promise<void> {
   await expect.poll(() => page.locator('h1').textContent(), WAIT).toMatch(pattern);
+}
+
+export async function opened(command: string): Promise<Page> {
+  const url = await serve(command);
+  const page = await newPage();
+  await page.goto(url);
+  return page;
+}
+
+export async function namesOf(cards: Locator): Promise<string[]> {
+  return cards.locator('header b').allTextContents();
+}
+
+export function press(page: Page, button: string, name: string): Promise<void> {
+  return page.getByLabel(name, { exact: true }).getByRole('button', { name: button }).click();
 }

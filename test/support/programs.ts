@@ -31,6 +31,7 @@ declare module 'vitest' {
 }
 
 export const SYSTEMD = '/lib/systemd/systemd';
+export const NGINX = '/usr/sbin/nginx';
 export const DEBIAN_GO_PATH = '/usr/share/gocode';
 const REDIS_PROGRAMS = ['redis-server', 'redis-sentinel', 'redis-cli', 'redis-check-aof', 'redis-benchmark'];
 
@@ -111,6 +112,7 @@ const PROGRAMS = {
     isInstalled: () => ['dirname', 'sed', 'uname'].every(isOnPath),
   },
   age: { name: 'age', howToGet: 'apt-get install age', isInstalled: () => isOnPath('age') },
+  nginx: { name: 'nginx', howToGet: 'apt-get install nginx', isInstalled: () => existsSync(NGINX) },
   curl: { name: 'curl', howToGet: 'apt-get install curl', isInstalled: () => isOnPath('curl') },
   openssl: { name: 'openssl', howToGet: 'apt-get install openssl', isInstalled: () => isOnPath('openssl') },
   systemd: {

@@ -90,7 +90,10 @@ export function LoadCards({ children }: { children: ComponentChildren }) {
             <Rows table={commandTable(load)} />
           </Card>
           <Card title="Clients" hint="by name, host and user, with their open connections">
-            <Rows table={clientTable(load)} />
+            <Rows
+              table={clientTable(load)}
+              empty={load.hasAllClients ? undefined : 'Unknown, because not all servers report them.'}
+            />
           </Card>
           <Card
             title="Slow log"
@@ -204,9 +207,9 @@ function KeyCard({
   );
 }
 
-function Rows({ table: { columns, rows } }: { table: Table }) {
+function Rows({ table: { columns, rows }, empty = 'None.' }: { table: Table; empty?: string }) {
   const [showsAll, setShowsAll] = useState(false);
-  if (rows.length === 0) return <p class="quiet">None.</p>;
+  if (rows.length === 0) return <p class="quiet">{empty}</p>;
   const maxCount = rows.reduce((maxValue, { weight }) => Math.max(maxValue, weight), Number.MIN_VALUE);
   return (
     <>

@@ -7,14 +7,18 @@ const STARTUP_MS = 3000;
 
 export function instanceSite(drawn: Case): Site {
   const bench = new Bench(drawn.layout, drawn.seed);
-  const { world } = bench;
   breakBench(bench, drawn);
+  return siteOf(bench, () => bench.status());
+}
+
+export function siteOf(bench: Bench, status: Site['status']): Site {
+  const { world } = bench;
   const running = (): string[] =>
     bench.names.filter((name) => !name.startsWith('sentinel') && world.member(name).isRunning);
   return {
     world: world.virtualWorld,
-    password: drawn.layout.login === 'none' ? '' : PASSWORD,
-    status: () => bench.status(),
+    password: bench.layout.login === 'none' ? '' : PASSWORD,
+    status,
     perform: ({ targets }) => {
       const stopped = bench.names.filter(
         (name) => targets.includes(bench.addressOf(name)) && !world.member(name).isRunning,

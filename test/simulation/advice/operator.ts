@@ -9,6 +9,7 @@ import {
   type ProcessAction,
 } from '../../../src/operations/monitoring/model/advice/step.js';
 import type { Cause, Health, Status } from '../../../src/operations/monitoring/model/status.js';
+import { leadCauseOf } from '../../../src/operations/monitoring/status-headline.js';
 import { printed } from '../../support/printed-status.js';
 import { ScriptedTerminal } from '../../support/scripted-terminal.js';
 import { flawsOfWording } from '../../support/status-wording.js';
@@ -91,6 +92,39 @@ export async function followAdvice(site: Site): Promise<Visit> {
     outputs.push(printed(status));
     return end(rule, `after ${JSON.stringify(actions)}`);
   }
+}
+
+/**
+ * Follows only the advice of the headline, which must improve the verdict if that of any single cause does.
+ * @param createSite builds the same broken state each time
+ * @returns null if the headline is right, or has no step that the operator can perform
+ */
+export async function wrongHeadline(createSite: () => Promise<Site> | Site): Promise<string | null> {
+  const attempt = async (choose: (status: Status) => Cause | undefined) => {
+    const site = await createSite();
+    const before = await site.status();
+    const cause = before.health === 'healthy' ? undefined : choose(before);
+    let hasActed = false;
+    for (const action of cause?.actions.filter(({ effect }) => effect !== 'inspects') ?? []) {
+      // Starting a stopped process is the usual repair, even where the status warns of it.
+      if (action.effect === 'discards' && action.kind !== 'start') continue;
+      const isDone =
+        action.kind === 'command' ? (await run(action, cause!, site)) === null : site.perform(action);
+      hasActed ||= isDone;
+    }
+    if (hasActed) site.world.advance(SETTLING_MS);
+    const isBetter = hasActed && RANKS[(await site.status()).health] < RANKS[before.health];
+    return { before, hasActed, isBetter };
+  };
+  const { before, hasActed, isBetter } = await attempt(leadCauseOf);
+  if (isBetter || !hasActed) return null;
+  for (const [index, { title }] of before.causes.entries())
+    if (
+      before.causes[index] !== leadCauseOf(before) &&
+      (await attempt(({ causes }) => causes[index])).isBetter
+    )
+      return `only the advice for "${title}" improves the verdict:\n${printed(before)}`;
+  return null;
 }
 
 function textOf({ title, members, actions }: Cause): string {

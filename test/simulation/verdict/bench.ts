@@ -172,7 +172,16 @@ export class Bench {
   }
 
   async status(target = this.targetOf()): Promise<Status> {
-    const survey = new TopologySurvey(this.processes.status, target);
+    const survey = this.survey(target);
+    return this.statusOf(survey).finally(() => survey.close());
+  }
+
+  /** A survey that stays open remembers the instances, as that of `vedette watch` does. */
+  survey(target = this.targetOf()): TopologySurvey {
+    return new TopologySurvey(this.processes.status, target);
+  }
+
+  async statusOf(survey: TopologySurvey): Promise<Status> {
     const progress = { isDone: false };
     const readings = survey.readAll().finally(() => (progress.isDone = true));
     for (let turns = 0; !progress.isDone; turns++) {
@@ -180,7 +189,6 @@ export class Bench {
       // The survey is written with promises, which go on between the events of the world.
       await new Promise(setImmediate);
     }
-    survey.close();
     return assess(await readings, ['vedette-cli']);
   }
 

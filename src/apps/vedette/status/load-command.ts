@@ -79,7 +79,10 @@ export function printLoad(screen: OutputPrinter, figures: Load, showsAll: boolea
     screen.field('memory', `${memoryText(each)} at ${each.server}.`, evictionText(each));
   for (const note of notes) screen.field('note', screen.colors.yellow(note));
   print(commandTable(figures), 'No commands were seen.');
-  print(clientTable(figures), 'No active clients were seen.');
+  print(
+    clientTable(figures),
+    figures.hasAllClients ? 'No active clients were seen.' : 'The clients are unknown.',
+  );
   print(slowTable(figures), 'The slow log is empty.');
   if (largestKeys === null) return;
   print(keyTable(largestKeys), 'No keys were found.');

@@ -8,6 +8,8 @@ export interface Load {
   readonly commands: readonly (Work & { readonly name: string })[];
   /** The clients of all servers, the busiest first. */
   readonly clients: readonly (Work & ClientSource)[];
+  /** False if a server does not report its clients, as stock servers do not. */
+  readonly hasAllClients: boolean;
   /** The latencies at the proxies of `vedette serve`; null for other topologies. */
   readonly waits: Latencies | null;
   /** One entry for each master. */

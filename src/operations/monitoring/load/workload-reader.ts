@@ -71,6 +71,7 @@ export class WorkloadReader {
     return {
       timeMs: this.platform.clock.nowMs(),
       ...ratesOf(this.samples),
+      hasAllClients: this.samples.at(-1)!.servers.every(({ clients }) => clients !== null),
       slowLog: slowLog.map(shown),
       notes,
     };

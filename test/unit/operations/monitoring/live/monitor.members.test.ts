@@ -5,7 +5,7 @@ import { parseMemberName } from '../../../../../src/member/model/member-list.js'
 import type { BackupReport } from '../../../../../src/member/model/status-report.js';
 import { Monitor } from '../../../../../src/operations/monitoring/live/monitor.js';
 import { assess } from '../../../../../src/operations/monitoring/model/assess-topology.js';
-import { readingsAt, settled } from '../../../../simulation/verdict/served-experiment.js';
+import { readingsAt, settled, statusAt } from '../../../../simulation/verdict/served-experiment.js';
 import { advanceWithPromises, CommandLine } from '../../../../simulator/commands/command-line.js';
 import { MEMBERS_PATH, PASSWORD, type ServedWorld } from '../../../../simulator/serve/served-world.js';
 import { printed } from '../../../../support/printed-status.js';
@@ -91,6 +91,9 @@ test('the status names the dead members of a leaving shard, which no list has an
 
 test.each<[string, number | null, string | null, string]>([
   ['is current', 1000, null, 'HEALTHY: '],
+  ['has just started', null, null, 'AT RISK: The backup has no restore point yet.'],
+  ['meets a failover', 4000, 'No master answers.', 'HEALTHY: '],
+  ['has been failing for 20 seconds', 20_000, 'Permission denied', 'AT RISK: The backup has stopped.'],
   ['takes a snapshot', 90_000, null, 'HEALTHY with a warning: The backup lacks the latest writes.'],
   ['has been silent for an hour', 3_600_000, null, 'AT RISK: The backup lacks the latest writes.'],
   [
@@ -106,4 +109,26 @@ test.each<[string, number | null, string | null, string]>([
   const backup: BackupReport = { place: '/backup', runsSinceMs: 0, isStandby: false, newestMs, problem };
   const readings = await readingsAt(world, 'a', [], (report) => ({ ...report, backup }));
   expect(printed(assess(readings, ['vedette-cli'])).slice(0, start.length)).toBe(start);
+});
+
+test('the others remember the only member with --backup while it is down, also after their own restart', async () => {
+  const world = formed();
+  const newestMs = world.virtualWorld.createProcess('clock').clock.nowMs();
+  const { member } = world.machine('c');
+  member!.backup = { place: '/backup', runsSinceMs: 0, isStandby: false, newestMs, problem: null };
+  member!.schedule.onEvent();
+  world.advance(2000);
+  world.kill('c');
+  world.advance(3000);
+  world.kill('b');
+  world.start('b', THREE);
+  world.advance(8000);
+  const status = await statusAt(world, 'b', ['a']);
+  expect(status.backup).toMatchObject({ newestMs, problem: expect.stringContaining('Start c') });
+  expect(status.findings).toContainEqual(
+    expect.objectContaining({ code: 'old-backup', severity: 'at-risk' }),
+  );
+  world.start('c', THREE);
+  world.advance(5000);
+  expect(await statusAt(world, 'b')).toMatchObject({ health: 'healthy', backup: undefined });
 });

@@ -19,5 +19,6 @@ test("the files of a member leave the group healthy, and their commands go to th
     ['b', 'truncated', 3, null],
     ['b', 'diverged', 3, 'vedette-cli -h a -p 6379 --pipe < /data/rewound-writes-1-7.aof'],
   ]);
+  expect(printed(status)).toContain("$ tr -d '\\000' < /data/appendonlydir/x.truncated-5 | cat -v");
   expect(printed(status)).toContain('b: /data/lost-data-1-a.rdb (lost, 3 B).\n  $ vedette restore');
 });
