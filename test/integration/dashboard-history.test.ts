@@ -2,7 +2,7 @@
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
 import { namesOf, newPage, press, started, untilHeadline } from '../support/dashboard.js';
-import { vedette, WAIT } from '../support/monitoring.js';
+import { WAIT } from '../support/monitoring.js';
 import { needs } from '../support/programs.js';
 
 async function up(kind: string): Promise<{ page: Page; output: string }> {
@@ -19,13 +19,18 @@ function titlesOf(page: Page): Promise<string[]> {
 }
 
 test('a failover before a reset and one after it are two', async () => {
-  const { page, output } = await up('sentinel --watch');
+  const { page, output } = await up('sentinel --watch --json');
   const [master] = await namesOf(page.locator('.member.master'));
   const title = expect.stringMatching(new RegExp(`: ${master} was replaced by .* \\(epoch \\d\\)$`));
   await press(page, 'Kill', master);
   await expect.poll(() => titlesOf(page), WAIT).toEqual([title]);
-  const control = /control +(http\S+)/.exec(output)![1];
-  expect(await vedette('control', '--url', control, 'reset')).toMatchObject({ exit: 0 });
+  const { url, token } = (JSON.parse(output.split('\n')[0]) as { control: { url: string; token: string } })
+    .control;
+  const response = await fetch(new URL('reset', url), {
+    method: 'POST',
+    headers: { authorization: `Bearer ${token}` },
+  });
+  expect(response.status).toBe(200);
   await untilHeadline(page, /^Healthy\./);
   await press(page, 'Kill', master);
   await expect.poll(() => titlesOf(page), WAIT).toEqual([title, title]);

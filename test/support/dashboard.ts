@@ -22,8 +22,8 @@ export async function started(command: string): Promise<{ url: string; output: s
   onTestFinished(async () => void (child.kill() && (await ended)));
   let output = '';
   child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  await expect.poll(() => output, WAIT).toMatch(/page +http.*\n/);
-  return { url: /page +(\S+)/.exec(output)![1], output };
+  await expect.poll(() => output, WAIT).toMatch(/page\W+http.*\n/);
+  return { url: /page\W+([^\s"]+)/.exec(output)![1], output };
 }
 
 /** An uncaught error of the page fails the test. */

@@ -74,7 +74,7 @@ function failoverOf(outage: Outage, names: Names, state: MasterState): Failover 
   const isHeldBack = outage.isOver && outage.steps.some(({ event }) => event === 'held-back');
   const isOpen = !outage.isOver && state === 'down';
   if (isOnlySuspicion(outage) && !isOpen && !isHeldBack) return null;
-  const ordered = inCausalOrder(outage.steps);
+  const ordered = inCausalOrder(withOneEpoch(outage.steps));
   const switchIndex =
     outage.switched === null ? Infinity : ordered.findIndex(({ event }) => event === 'switched');
   const current = ordered.filter(
@@ -97,14 +97,27 @@ function failoverOf(outage: Outage, names: Names, state: MasterState): Failover 
     master,
     successor: switched?.replica ?? null,
     outcome: switched ? 'replaced' : unreplaced,
-    epoch: switched
-      ? (steps.findLast(({ event }) => event === 'elected')?.epoch ?? switched.epoch ?? null)
-      : null,
+    epoch: switched?.epoch ?? null,
     startMs: timeMs,
     totalMs: switched && isTimed ? switched.offsetMs : null,
   } as const;
   const isBack = outage.isOver || state === 'serving';
   return { ...facts, title: titleOf(facts, names, isBack), phases: isTimed ? phasesOf(steps) : [], steps };
+}
+
+/**
+ * Gives the winning attempt and all announcements the epoch that was won. Stock sentinels announce none, and a shard that elects by itself
+ * gets its epoch only afterwards.
+ */
+function withOneEpoch(steps: readonly Step[]): readonly Step[] {
+  const { epoch, observer } = steps.findLast(({ event }) => event === 'elected') ?? {};
+  if (epoch === undefined) return steps;
+  const attempt = steps.findLast((step) => step.event === 'attempt-started' && step.observer === observer);
+  return steps.map((step) =>
+    step === attempt || step.event === 'switched'
+      ? { ...step, epoch, text: step.text.replace(/epoch \d+/, `epoch ${epoch}`) }
+      : step,
+  );
 }
 
 function timelineOf(ordered: readonly Step[], names: Names): TimelineStep[] {

@@ -67,23 +67,26 @@ export function outagesOf(steps: readonly Step[]): Outage[] {
       end(step.replica);
     }
   }
-  return outages.filter((outage) =>
-    outage.switched === null
-      ? outage.steps.some(({ event }) => STEPS[event].startsFailover)
-      : hasPromotion(outage, outage.switched),
-  );
+  const elections = new Set(outages.filter(hasElection).map(promotionIn));
+  return outages.filter((outage) => {
+    const { steps, switched } = outage;
+    if (switched === null) return steps.some(({ event }) => STEPS[event].startsFailover);
+    // The voters may have restarted since. Then an instance that has seen the master fail stands in for them.
+    const isWitnessed =
+      steps.some(({ heardMs }) => heardMs !== undefined) && !elections.has(promotionIn(outage));
+    return isWitnessed || hasElection(outage);
+  });
 }
 
-/**
- * Whether the announced master was promoted in this outage. Without the successor's own history, the election in that epoch shows it, or an
- * instance that has seen the master fail. The announcements of stock instances have no epoch, and are recorded only for promotions.
- */
-function hasPromotion({ steps }: Outage, { epoch }: Step): boolean {
-  const proves = (step: Step): boolean =>
-    step.event === 'promoted' ||
-    step.heardMs !== undefined ||
-    (ELECTION_EVENTS.includes(step.event) && step.epoch === epoch);
-  return epoch === undefined || steps.some(proves);
+function promotionIn({ switched }: Outage): string {
+  return `${switched?.replica} ${switched?.epoch}`;
+}
+
+/** Whether the announced master was elected here. The announcements of stock instances have no epoch, and only follow promotions. */
+function hasElection({ steps, switched }: Outage): boolean {
+  const proves = ({ event, epoch }: Step): boolean =>
+    event === 'promoted' || (ELECTION_EVENTS.includes(event) && epoch === switched?.epoch);
+  return switched !== null && (switched.epoch === undefined || steps.some(proves));
 }
 
 function beginsAnother(step: Step, outage: Outage): boolean {
@@ -114,7 +117,9 @@ function isLateStep(step: Step, steps: readonly Step[], switched: Step): boolean
   if (event === 'fault' || startedMs > switched.timeMs) return false;
   if (steps.some((each) => each.event === 'switched' && each.observer === step.observer))
     return event === 'ended';
-  return event === 'switched' ? replica === switched.replica : !(Number(epoch) > Number(switched.epoch));
+  if (event === 'switched') return replica === switched.replica;
+  // A shard's winner raises its epoch after others may have announced it.
+  return step.observer === switched.replica || !(Number(epoch) > Number(switched.epoch));
 }
 
 /** The suspicions that their observers have not withdrawn. */

@@ -92,7 +92,11 @@ test('no effect comes before its cause, although the winner reports its candidac
 test.each<[string, Step[], string]>([
   ['an aborted switchover', [step(0, 's:1', 'attempt-started'), step(8000, 's:1', 'aborted')], 'aborted'],
   ['a switchover without an end', [step(0, 's:1', 'attempt-started')], 'aborted'],
-  ['the suspicion of a sentinel that is cut off', [step(0, 's:2', 'suspected')], 'recovered'],
+  [
+    'the suspicion of a sentinel that is cut off',
+    [step(0, 's:2', 'suspected'), step(500, 's:2', 'held-back')],
+    'recovered',
+  ],
   [
     'an outage whose end one sentinel has missed',
     [

@@ -11,7 +11,7 @@ async function watched(mode: Layout['mode']) {
     { mode, isDurable: false, isFast: false, replicas: 2, voters: 3, login: 'none', hosts: null },
     1,
   );
-  bench.start(() => []);
+  bench.start(() => (mode === 'cluster' ? ['cluster-allow-replica-migration no'] : []));
   const { world } = bench;
   const monitor = new Monitor(world.virtualWorld.createProcess('watch'), bench.targetOf(), ['vedette-cli']);
   onTestFinished(() => monitor.stop());
@@ -102,9 +102,7 @@ test('CLUSTER FAILOVER is a switchover without a duration', async () => {
 test("a master's ranges of slots are named, and the loss of its last slot is no failover", async () => {
   const { bench, monitor, pass } = await watched('cluster');
   const move = (slots: readonly number[], to: string): void => {
-    for (const slot of slots) {
-      bench.call(to, 'CLUSTER', 'SETSLOT', slot, 'NODE', bench.idOf(to));
-    }
+    for (const slot of slots) bench.call(to, 'CLUSTER', 'SETSLOT', slot, 'NODE', bench.idOf(to));
     bench.call(to, 'CLUSTER', 'BUMPEPOCH');
   };
   move([0, 5461, 5462], 'master-2');

@@ -172,11 +172,11 @@ test('a dead member has one series that is down, under its name', async () => {
   );
 });
 
-test('parts without any member may be plain instances', async () => {
+test('servers whose members all give no report are still shown', async () => {
   const readings = await readingsAt(formed(), 'a');
   const list = { names: THREE.members.map((host) => parseMemberName(host)), witnesses: [], isCluster: false };
   const group = targetOfMembers(list, {}).group!();
-  expect(flat(assessed({ ...readings, group }))).toContain('use --sentinel HOST:PORT');
+  expect(flat(assessed({ ...readings, group }))).toContain('of a, b and c do not answer');
 });
 
 test('members get advice that lasts beyond their next start, and none that starts a server by hand', async () => {
