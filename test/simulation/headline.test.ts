@@ -1,7 +1,7 @@
 /** The headline names the cause whose removal ends the outage: following only its advice improves the verdict. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { SEED } from '../support/fixed-seeds.js';
-import { drawGroupCase, groupSite } from './advice/group-site.js';
+import { drawGroupCase, groupSite, type GroupCase } from './advice/group-site.js';
 import { instanceSite, siteOf } from './advice/instance-site.js';
 import { wrongHeadline, type Site } from './advice/operator.js';
 import { Bench, type Layout } from './verdict/bench.js';
@@ -52,11 +52,24 @@ test.each<[Layout['mode'], boolean, string[]]>([
   ['sentinel', false, ['sentinel-1', 'server-2 server-3', 'server-1']],
   ['sentinel', true, ['sentinel-1', 'server-2', 'server-3']],
   ['sentinel', true, ['sentinel-1', 'server-2', 'server-1']],
+  ['sentinel', true, [SENTINELS, 'server-1']],
   ['cluster', false, ['server-2', 'master-1']],
   ['cluster', false, ['server-2', 'server-3', 'server-1']],
   ['cluster', true, ['server-2', 'master-1 master-2']],
 ])('%s, durable %s, after the stops %j', async (mode, isDurable, stops) => {
   expect(await wrongHeadline(() => watchedSite({ mode, isDurable }, stops))).toBeNull();
+});
+
+test.each<[GroupCase['shape'], string, number[]]>([
+  ['witness', 'ba', [1]],
+  ['witness', 'ab', [1]],
+  ['three', 'ca', [1]],
+  ['five', 'bacd', [1]],
+  ['five', 'bcda', [3]],
+  ['spread shards', 'bac', [1]],
+])('members in the shape %s, after the stops %s with pauses at %j', async (shape, hosts, pauses) => {
+  const faults = [...hosts].map((host) => ['kill', host] as const);
+  expect(await wrongHeadline(() => groupSite({ seed: 1, shape, faults, pauses }))).toBeNull();
 });
 
 const seeds = (count: number): number[] => Array.from({ length: count }, (_, index) => SEED + index);

@@ -89,6 +89,8 @@ export interface GroupCase {
   readonly seed: number;
   readonly shape: keyof typeof SHAPES;
   readonly faults: readonly (readonly [fault: keyof typeof FAULTS, host: string])[];
+  /** Before the faults with these indexes a client writes, and a minute passes. */
+  readonly pauses?: readonly number[];
 }
 
 export function drawGroupCase(seed: number): GroupCase {
@@ -105,7 +107,7 @@ export function drawGroupCase(seed: number): GroupCase {
   return { seed, shape, faults };
 }
 
-export function groupSite({ seed, shape, faults }: GroupCase): Site {
+export function groupSite({ seed, shape, faults, pauses = [] }: GroupCase): Site {
   const { shardCount }: ServedOptions = SHAPES[shape];
   const options = {
     ...SHAPES[shape],
@@ -117,7 +119,15 @@ export function groupSite({ seed, shape, faults }: GroupCase): Site {
   for (const key of KEYS) call(world, 'a', 'SETEX', key, '86400', 'x'.repeat(100_000));
   world.advance(2500);
   const lost = new Set<string>();
-  for (const [fault, host] of faults) FAULTS[fault](world, host, lost);
+  for (const [index, [fault, host]] of faults.entries()) {
+    if (pauses.includes(index)) {
+      world.advance(60_000);
+      const ask = connect(world, host, 6379, 3000);
+      ask('AUTH', PASSWORD);
+      ask('INCR', 'n');
+    }
+    FAULTS[fault](world, host, lost);
+  }
   world.advance(SETTLING_MS);
   const shards =
     shardCount === undefined ? [undefined] : Array.from({ length: shardCount }, (_, index) => index + 1);

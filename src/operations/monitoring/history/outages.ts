@@ -119,7 +119,9 @@ function isLateStep(step: Step, steps: readonly Step[], switched: Step): boolean
     return event === 'ended';
   if (event === 'switched') return replica === switched.replica;
   // A shard's winner raises its epoch after others may have announced it.
-  return step.observer === switched.replica || !(Number(epoch) > Number(switched.epoch));
+  if (event === 'elected')
+    return steps.some((each) => each.event === 'attempt-started' && each.observer === step.observer);
+  return !(Number(epoch) > Number(switched.epoch));
 }
 
 /** The suspicions that their observers have not withdrawn. */

@@ -33,9 +33,7 @@ export function findingsFrom(observations: readonly Observation[]): Finding[] {
 /** Merges the items that differ only in their instances, the most severe first. */
 function joined<Item extends Observation>(items: readonly Item[]): Item[] {
   const rankOf = (item: Item): number =>
-    codesOf(item)
-      .map((code) => FINDING_CODES.indexOf(code))
-      .at(0) ?? FINDING_CODES.length;
+    FINDING_CODES.indexOf(codesOf(item)[0]) + 1 || FINDING_CODES.length + 1;
   return [...Map.groupBy(items, ({ severity, title, reason }) => `${severity} ${title} ${reason}`).values()]
     .map((alike) => ({
       ...alike[0],
@@ -69,19 +67,21 @@ export function rootsIn(observations: readonly Observation[]): RootCause[] {
   const roots = new Map(all.map((each) => [each, rootsOf(each, [])]));
   // Findings that differ only in their members must stay alike, so all of them get the effects of each.
   const keyOf = ({ title, reason }: Observation): string => `${title} ${reason}`;
-  const effectsOf = (root: RootCause): RootCause[] =>
-    all.filter((each) => roots.get(each)!.some((other) => keyOf(other) === keyOf(root)));
+  const effects = new Map<string, RootCause[]>();
+  for (const [effect, own] of roots)
+    for (const root of own) effects.getOrInsert(keyOf(root), []).push(effect);
   const isRoot = new Set([...roots.values()].flat());
   const causes = joined(
-    all.filter((each) => isRoot.has(each)).map((root) => absorbing(root, effectsOf(root))),
-  ).sort(byUrgency);
-  for (const detail of all.filter((each) => each.isDetail === true && !roots.get(each)!.includes(each))) {
+    all.filter((each) => isRoot.has(each)).map((root) => absorbing(root, effects.get(keyOf(root))!)),
+  );
+  causes.sort(byUrgency);
+  for (const [detail, own] of roots) {
+    if (detail.isDetail !== true || own.includes(detail)) continue;
     const isOwn = (cause: RootCause): boolean =>
-      roots
-        .get(detail)!
-        .some(
-          (root) => root.title === cause.title && root.members.every((each) => cause.members.includes(each)),
-        );
+      own.some(
+        ({ title, members }) =>
+          title === cause.title && members.every((each) => cause.members.includes(each)),
+      );
     const [first, last] = [causes.findIndex(isOwn), causes.findLastIndex(isOwn)];
     causes[first] = { ...causes[first], reason: joinedSentences([causes[first].reason, detail.reason]) };
     causes[last] = { ...causes[last], commands: [...causes[last].commands, ...detail.commands] };

@@ -1,6 +1,7 @@
 /** The rule about instances and members that are down. Those that have failed together, and in the same way, are one cause. */
 import { enumerated } from '../../../../base/text/format.js';
 import { splitAddress } from '../../../../client/printable-text.js';
+import { majorityOf } from '../../../../failover/vote-count.js';
 import type { MemberName } from '../../../../member/model/member-list.js';
 import type { MemberCondition } from '../../../../member/model/status-conditions.js';
 import type { Problem } from '../../reading/instance-responses.js';
@@ -10,7 +11,7 @@ import { responds, type Fact } from '../facts/observed-fact.js';
 import { sanitized } from '../managed/admin-command-advice.js';
 import { isGroupContext, type GroupContext, type Member } from '../managed/members.js';
 import type { ReportedGroup } from '../managed/reported-group.js';
-import { instancesOf, type Peer } from '../topology.js';
+import { instancesOf, serversOf, type Peer } from '../topology.js';
 import { reportsOutage } from './members/shards.js';
 import {
   concernedBy,
@@ -52,7 +53,8 @@ export function* downInstances(context: AssessmentContext, earlier: readonly Obs
   const absences = (isManaged ? absentMembers(context) : absentInstances(context)).filter(
     ({ addresses }) => !addresses.some((address) => explained.has(address)),
   );
-  for (const alike of byEvent(absences, isManaged ? SAME_EVENT_MS : SAME_HOST_EVENT_MS)) {
+  const events = byEvent(absences, isManaged ? SAME_EVENT_MS : SAME_HOST_EVENT_MS);
+  for (const alike of events.sort((a, b) => benefitOf(b, context) - benefitOf(a, context))) {
     const names = [...new Set(absences.filter((each) => alike.includes(each)).map(({ name }) => name))];
     yield {
       title: `${enumerated(names)} ${names.length === 1 ? 'is' : 'are'} down`.replace(/^the /, 'The '),
@@ -64,6 +66,20 @@ export function* downInstances(context: AssessmentContext, earlier: readonly Obs
       commands: alike.flatMap(({ steps }) => steps(names)),
     };
   }
+}
+
+/** How much the return of these instances would do to end the outages: first of all restore a majority, and then bring the latest data. */
+function benefitOf(alike: readonly Absence[], { groups }: AssessmentContext): number {
+  const returns = ({ address }: Peer): boolean => alike.some(({ addresses }) => addresses.includes(address));
+  const hasMajority = (voters: readonly Peer[]): boolean =>
+    voters.filter((voter) => voter.isAlive || returns(voter)).length >= majorityOf(voters.length);
+  return groups.reduce((sum, group) => {
+    const { verdict, voters, master, limits, electors } = group;
+    if (verdict.outage === null) return sum;
+    const needsServers = limits.membersOnly && electors !== 'servers';
+    const canElect = hasMajority(voters) && (!needsServers || hasMajority(serversOf(group)));
+    return sum + 2 * Number(canElect) + Number(returns(master));
+  }, 0);
 }
 
 function absenceOf(instance: Peer, steps: readonly Step[]): Absence {
