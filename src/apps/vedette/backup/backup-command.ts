@@ -33,6 +33,7 @@ export function addBackupCommand(
     .option('--take-over', 'make this source the owner of a location whose deployment it has replaced')
     .option('--buffer-mb <number>', 'memory for buffering writes during a storage outage', countFrom(1), 128)
     .option('--client-name <name>', 'the name of its connections in CLIENT LIST')
+    .option('--member-cert', "--cert is a member's certificate, so accept its names at every host")
     .option('--json', 'print JSON, one object per line');
   addServerOptions(backupCommand, platform).action(
     async (_member: unknown, flags: BackupFlags, command: Command) => {
