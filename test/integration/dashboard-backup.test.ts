@@ -1,5 +1,5 @@
 /** The state of the backup of real members, on the dashboard and in the exit status. */
-import { rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Status } from '../../src/operations/monitoring/model/status.js';
@@ -32,14 +32,14 @@ async function pageOf(group: ServedMembers) {
 }
 
 test(
-  'an unusable directory is a steady warning through restarts, and deleted snapshots are noticed',
+  'an unwritable directory is a steady warning through restarts, and deleted snapshots are noticed',
   LIMIT,
   async () => {
     const group = await members();
-    // A file in place of the parent directory stops root too.
-    const obstacle = join(group.directory, 'volume');
-    const place = join(obstacle, 'archive');
-    writeFileSync(obstacle, '');
+    // Not even root can write through a link to a missing directory.
+    const [link, volume] = ['link', 'volume'].map((name) => join(group.directory, name));
+    const place = join(link, 'archive');
+    symlinkSync(volume, link);
     for (const number of ALL) group.start(number, ALL, '--backup', place);
     const { page, status } = await pageOf(group);
     await untilHeadline(page, /^At risk\. The backup has stopped/);
@@ -54,7 +54,7 @@ test(
     expect(healths).not.toContain('healthy');
     expect((await group.run('status', group.nameOf(1))).status).toBe(1);
 
-    rmSync(obstacle);
+    mkdirSync(volume);
     await expect.poll(async () => (await status()).health, LONG_WAIT).toBe('healthy');
     rmSync(join(place, 'snapshots'), { recursive: true });
     const logs = (): string => [...group.members.values()].map(({ log }) => log).join();

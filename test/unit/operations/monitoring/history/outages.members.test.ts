@@ -39,10 +39,10 @@ test('a member that catches up reports no failover to a member that is down', as
   expect(successorsAt(await monitorOf(world, 'a'))).toEqual(world.masters);
 });
 
-test.each([undefined, 2])(
-  'the steps of a failover with %s shards have one epoch and the names of members',
-  async (shardCount) => {
-    const world = formed({ ...THREE, shardCount });
+test.each([{}, { shardCount: 2 }])(
+  'the steps of a failover with the options %j have one epoch and the names of members',
+  async (options) => {
+    const world = formed({ ...THREE, ...options });
     world.advance(4000);
     const monitor = await monitorOf(world, 'b');
     world.kill('a');
