@@ -178,7 +178,7 @@ test('a master is killed by its button, and each phase appears', async () => {
   }
   await page.getByLabel(`127.0.0.1:${proxyPort}`).getByText('1 failover').waitFor();
   await page.getByText('Pause of').first().waitFor();
-  expect(await page.locator('aside h2').allTextContents()).toEqual(['Findings', 'Failovers']);
+  expect(await page.locator('aside h2').allTextContents()).toEqual(['Access', 'Findings', 'Failovers']);
   expect(await page.locator('[data-event=elected]').textContent()).toContain(
     `ms127.0.0.1:${sentinelPort} wins`,
   );

@@ -1,6 +1,6 @@
 /** Makes the findings from what the rules have found, and one cause of a finding and of all that only follow from it. Pure. */
 import { joinedSentences } from '../../../base/text/format.js';
-import { concernedBy, type FindingRef, type Observation } from './rules/rule.js';
+import { concernedBy, matches, type FindingRef, type Observation } from './rules/rule.js';
 import { FINDING_CODES, SEVERITIES, type Cause, type Finding, type FindingCode } from './status.js';
 
 /** An observation that follows from no other one. It has the severity of its gravest effect, and the codes of all. */
@@ -95,11 +95,7 @@ function rootFinder(all: readonly RootCause[]) {
   for (const each of all)
     for (const address of new Set(concernedBy(each))) byAddress.getOrInsert(address, []).push(each);
   const matching = (ref: FindingRef): RootCause[] =>
-    (ref.address === null ? all : (byAddress.get(ref.address) ?? [])).filter(
-      ({ code, setting }) =>
-        ref.codes.includes(code) &&
-        (ref.setting === undefined || setting === undefined || ref.setting === setting),
-    );
+    (ref.address === null ? all : (byAddress.get(ref.address) ?? [])).filter((each) => matches(ref, each));
   const [diagnoses, suspects] = (['explains', 'mayExplain'] as const).map((relation) => {
     const causes = new Map<RootCause, Set<RootCause>>();
     for (const cause of all)

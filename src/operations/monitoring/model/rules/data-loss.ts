@@ -1,7 +1,7 @@
 /** Rules about data that are at stake: the steps that a guard blocks, and the repairs that would replace the data of a replica. */
 import { counted, enumerated } from '../../../../base/text/format.js';
 import { listedReplicas, numberIn, splitAddress } from '../../../../client/printable-text.js';
-import { WINDOW_MS } from '../../../../replication/dataset/restart-window.js';
+import { WINDOW_MS } from '../../../../failover/restart-window.js';
 import type { AdviceWriter } from '../advice/advice-writer.js';
 import { advice, type Step } from '../advice/step.js';
 import { holdAt, isGuarded, lacksDataset } from '../data-loss-guard-status.js';

@@ -48,7 +48,14 @@ import {
   syncingReplicas,
   wrongMasterauth,
 } from './replication.js';
-import type { AssessmentContext, Explanations, JudgedGroup, Observation, RuleCode } from './rule.js';
+import {
+  matches,
+  type AssessmentContext,
+  type Explanations,
+  type JudgedGroup,
+  type Observation,
+  type RuleCode,
+} from './rule.js';
 import {
   copiedFiles,
   loopbackMasters,
@@ -230,5 +237,7 @@ const RULES: readonly Rule[] = [
 ];
 
 export function applyRules(context: AssessmentContext): Observation[] {
-  return RULES.reduce<Observation[]>((earlier, rule) => [...earlier, ...rule(context, earlier)], []);
+  const found = RULES.reduce<Observation[]>((earlier, rule) => [...earlier, ...rule(context, earlier)], []);
+  const replaced = found.flatMap(({ replaces = [] }) => replaces);
+  return found.filter((observation) => !replaced.some((ref) => matches(ref, observation)));
 }

@@ -42,6 +42,8 @@ export interface Explanation {
   readonly explains?: readonly FindingRef[];
   /** The findings that follow from this one unless they have another cause. */
   readonly mayExplain?: readonly FindingRef[];
+  /** The findings that only guess at what this one knows, and are dropped. */
+  readonly replaces?: readonly FindingRef[];
   /** Completes its causes: the first of them gets its reason, and the last one its commands, which are a last resort. */
   readonly isDetail?: true;
 }
@@ -116,6 +118,15 @@ export function effectsOfSentinels(sentinels: readonly Peer[], group: JudgedGrou
         ...effectsAt([group.master], 'disagreement'),
         ...effectsAt(group.voters.length === 1 ? [group.master] : [], 'one-host'),
       ];
+}
+
+export function matches({ address, codes, setting }: FindingRef, observation: Observation): boolean {
+  const isSameSetting = setting === undefined || (observation.setting ?? setting) === setting;
+  return (
+    codes.includes(observation.code) &&
+    isSameSetting &&
+    (address === null || concernedBy(observation).includes(address))
+  );
 }
 
 export function concernedBy({ members, concerns = [] }: Observation): readonly string[] {

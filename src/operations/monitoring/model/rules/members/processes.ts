@@ -37,7 +37,7 @@ export function* memberFaults(context: GroupContext, earlier: readonly Observati
       concerns: alike.flatMap(({ addresses }) => addresses),
       reason: joinedSentences(faults.flatMap(({ text }) => sentencesOf(sanitized(text)))),
       commands: faults.flatMap(({ command }) => (command === null ? [] : group.step(command))),
-      explains: effectsAtMembers(alike, SYMPTOM_FINDINGS),
+      replaces: effectsAtMembers(alike, SYMPTOM_FINDINGS),
       mayExplain: stopped.flatMap((shard) => outageEffects(shard, context)),
     };
   }
