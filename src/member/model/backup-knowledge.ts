@@ -4,10 +4,13 @@ import type { BackupReport, Report } from './status-report.js';
 
 export type RestorePoint = Pick<BackupReport, 'newestMs' | 'checkedMs'>;
 
-/** The most recent knowledge wins, and not the newest restore point, because files can disappear from an archive. */
-export function latestKnown<Point extends RestorePoint>(first: Point, ...others: readonly Point[]): Point {
+/**
+ * The most recent knowledge wins, and not the newest restore point, because files can disappear from an archive.
+ * @param points at least one
+ */
+export function latestKnown<Point extends RestorePoint>(points: readonly Point[]): Point {
   const knownMs = ({ newestMs, checkedMs }: Point): number => Math.max(newestMs ?? 0, checkedMs ?? 0);
-  return others.reduce((latest, point) => (knownMs(point) > knownMs(latest) ? point : latest), first);
+  return points.reduce((latest, point) => (knownMs(point) > knownMs(latest) ? point : latest));
 }
 
 /** Remembers the members with `--backup`, because a group whose only such member is down would seem to have no backup. */

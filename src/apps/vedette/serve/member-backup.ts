@@ -222,7 +222,7 @@ export class MemberBackup {
 
   /** Only a later restore point ends a problem, because a follower that has just started, or that stands by, has not met it yet. */
   private recordNewest(point: RestorePoint): void {
-    const { newestMs, checkedMs } = latestKnown<RestorePoint>(this.report, point);
+    const { newestMs, checkedMs } = latestKnown([this.report, point]);
     const isResolved = this.followerProblem === null && (newestMs ?? 0) > this.problemAtMs;
     this.update({ newestMs, checkedMs, problem: isResolved ? null : this.report.problem });
   }

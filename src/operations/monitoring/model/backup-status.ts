@@ -6,7 +6,7 @@ import type { BackupStatus } from './status.js';
 
 export function backupStatus(reports: readonly BackupReport[], nowMs: number): BackupStatus | undefined {
   if (reports.length === 0) return undefined;
-  const { place, newestMs } = latestKnown(reports[0], ...reports);
+  const { place, newestMs } = latestKnown(reports);
   const problem = reports.find((report) => report.problem !== null)?.problem ?? null;
   return { place, newestMs, ageMs: newestMs === null ? null : Math.max(0, nowMs - newestMs), problem };
 }

@@ -1,4 +1,4 @@
-/** The outcome of a failover after the loss of some instances, as the files *-election.ts predict it. */
+/** The outcome of a failover after the loss of some instances, as the files *-election-prediction.ts predict it. */
 import { counted, listed } from '../../../base/text/format.js';
 import { isSuspected } from '../../../client/cluster-nodes.js';
 import { numberIn } from '../../../client/printable-text.js';
