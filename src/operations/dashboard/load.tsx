@@ -17,23 +17,23 @@ import {
   type Table,
 } from '../monitoring/load/workload-tables.js';
 import type { LargestKeys, Load, Memory, Latencies } from '../monitoring/load/workload-model.js';
-import { request } from './requests.js';
+import { requestText } from './requests.js';
 
 const INTERVAL_MS = 2000;
+const TIMEOUT_MS = 5000;
 const FIRST_ROWS = 6;
 const NEARLY_FULL = 0.9;
 const LABELLED_MS = [1, 10, 100, 1000, 10_000];
 
 async function fetchJson<Value>(path: string, method: string): Promise<Value> {
-  const response = await request(path, { method });
-  if (!response.ok) throw new Error(await response.text());
-  return (await response.json()) as Value;
+  return JSON.parse(await requestText(path, method, TIMEOUT_MS)) as Value;
 }
 
 /** @param children the first card */
 export function LoadCards({ children }: { children: ComponentChildren }) {
   const [load, setLoad] = useState<Load | null>(null);
   const [problem, setProblem] = useState('');
+  const [searchProblem, setSearchProblem] = useState('');
   useEffect(() => {
     let timer = 0;
     let isShown = true;
@@ -42,7 +42,7 @@ export function LoadCards({ children }: { children: ComponentChildren }) {
         if (!document.hidden) setLoad(await fetchJson<Load>('load.json', 'GET'));
         setProblem('');
       } catch (error) {
-        setProblem(`These figures are stale: ${(error as Error).message}`);
+        setProblem(`These figures are stale. ${(error as Error).message}`);
       }
       if (isShown) timer = window.setTimeout(() => void refresh(), INTERVAL_MS);
     };
@@ -54,8 +54,11 @@ export function LoadCards({ children }: { children: ComponentChildren }) {
   }, []);
   const search = (): void =>
     void fetchJson<LargestKeys>('largest-keys', 'POST').then(
-      (largestKeys) => setLoad((latest) => latest && { ...latest, largestKeys }),
-      (error: Error) => setProblem(`The search could not start: ${error.message}`),
+      (largestKeys) => {
+        setSearchProblem('');
+        setLoad((latest) => latest && { ...latest, largestKeys });
+      },
+      (error: Error) => setSearchProblem(`The search could not start. ${error.message}`),
     );
   return (
     <>
@@ -87,7 +90,10 @@ export function LoadCards({ children }: { children: ComponentChildren }) {
             <Rows table={commandTable(load)} />
           </Card>
           <Card title="Clients" hint="by name, host and user, with their open connections">
-            <Rows table={clientTable(load)} />
+            <Rows
+              table={clientTable(load)}
+              empty={load.hasAllClients ? undefined : 'Unknown, because not all servers report them.'}
+            />
           </Card>
           <Card
             title="Slow log"
@@ -95,7 +101,7 @@ export function LoadCards({ children }: { children: ComponentChildren }) {
           >
             <Rows table={slowTable(load)} />
           </Card>
-          <KeyCard load={load} search={search} />
+          <KeyCard load={load} search={search} problem={searchProblem} />
         </div>
       )}
     </>
@@ -164,7 +170,15 @@ function memoryMeter(memory: Memory) {
   );
 }
 
-function KeyCard({ load: { largestKeys, showsKeys }, search }: { load: Load; search: () => void }) {
+function KeyCard({
+  load: { largestKeys, showsKeys },
+  search,
+  problem,
+}: {
+  load: Load;
+  search: () => void;
+  problem: string;
+}) {
   const hint = largestKeys === null ? undefined : `of ${new Date(largestKeys.startMs).toLocaleString()}`;
   return (
     <Card title="Largest keys" hint={hint}>
@@ -183,14 +197,19 @@ function KeyCard({ load: { largestKeys, showsKeys }, search }: { load: Load; sea
           <code>vedette watch --show-keys</code>.
         </p>
       )}
+      {problem !== '' && (
+        <p class="down tone" role="alert">
+          {problem}
+        </p>
+      )}
       {largestKeys !== null && largestKeys.keys.length > 0 && <Rows table={keyTable(largestKeys)} />}
     </Card>
   );
 }
 
-function Rows({ table: { columns, rows } }: { table: Table }) {
+function Rows({ table: { columns, rows }, empty = 'None.' }: { table: Table; empty?: string }) {
   const [showsAll, setShowsAll] = useState(false);
-  if (rows.length === 0) return <p class="quiet">None.</p>;
+  if (rows.length === 0) return <p class="quiet">{empty}</p>;
   const maxCount = rows.reduce((maxValue, { weight }) => Math.max(maxValue, weight), Number.MIN_VALUE);
   return (
     <>

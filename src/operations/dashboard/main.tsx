@@ -7,17 +7,19 @@ import {
   describeFact,
   headlineOf,
   leadCauseOf,
+  openAccessText,
   paragraphsOf,
   shownMigration,
 } from '../monitoring/status-headline.js';
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/dashboard-messages.js';
+import { useActions } from './actions.js';
 import { Failovers } from './failovers.js';
 import { LiveFeed } from './live-feed.js';
 import { Card, LoadCards } from './load.js';
 import { Load, Rates } from './rates.js';
-import { request } from './requests.js';
+
 import { MemberCards } from './member-cards.js';
 import { Topology } from './topology.js';
 
@@ -29,7 +31,7 @@ function Page() {
   const [failovers, setFailovers] = useState<readonly Failover[]>([]);
   const [lab, setLab] = useState<LabState | null>(null);
   const [commands, setCommands] = useState<readonly { x: number; y: number }[]>([]);
-  const [problem, setProblem] = useState('');
+
   const [staleReason, setStaleReason] = useState<string | null>(null);
   const [needsLogin, setNeedsLogin] = useState(false);
   // A layout effect, because other effects wait for the next frame, and a background tab has none.
@@ -58,23 +60,17 @@ function Page() {
     });
     void feed.follow();
   }, []);
-  const act = (action: string, member = ''): void =>
-    void request(`lab/${action}?member=${encodeURIComponent(member)}`, { method: 'POST' })
-      .then(async (response) => setProblem(response.ok ? '' : await response.text()))
-      .catch((error: Error) => setProblem(error.message));
+  const { act, notice } = useActions(status, lab, staleReason !== null);
   if (needsLogin) return <Login />;
   if (status === null) return <p>{staleReason} Connecting …</p>;
   const utcOffsetMs = -new Date(status.timeMs).getTimezoneOffset() * 60_000;
-  const { served, health } = status;
+  const { served, health, openAccess } = status;
+  const access = openAccess && openAccessText(openAccess);
   const warning = health === 'healthy' && leadCauseOf(status) !== undefined ? ' with a warning' : '';
   const label = shownMigration(status) ? 'Migrating' : `${LABELS[health]}${warning}`;
   return (
     <>
-      {problem !== '' && (
-        <p class="card down tone" role="alert">
-          {problem}
-        </p>
-      )}
+      {notice}
       {staleReason === null ? (
         <h1 class={`card ${status.health}`} aria-live="polite">
           <span class="tone">{label}.</span> {headlineOf(status, utcOffsetMs).join(' ')}
@@ -96,6 +92,14 @@ function Page() {
               <h2>Exposure</h2>
               <p>
                 {status.exposure} <code>vedette status --harden</code> shows how to reduce it.
+              </p>
+            </>
+          )}
+          {access && (
+            <>
+              <h2>Access</h2>
+              <p class="card at-risk">
+                {access} <code>vedette status --harden</code> says how to prevent that.
               </p>
             </>
           )}

@@ -38,14 +38,15 @@ export function Topology({ status, lab, act }: LabProps & { status: Status }) {
   return (
     <>
       <h2>Topology</h2>
+      {groups.length !== 1 && <ProxyCard lab={lab} />}
       <div class={isLarge ? 'groups many' : 'groups'}>
-        {groups.map(({ name, slotCount, master, replicas, isDurable, verdict }) => (
+        {groups.map(({ name, slots, master, replicas, isDurable, verdict }) => (
           <section key={name} class={`card ${verdict.health}`}>
             <h3>
-              {status.mode === 'cluster' ? shardTitle({ name, slotCount }) : name}
+              {status.mode === 'cluster' ? shardTitle({ name, slots }) : name}
               {isDurable && ' (durable)'}
             </h3>
-            <ProxyCard lab={lab} />
+            {groups.length === 1 && <ProxyCard lab={lab} />}
             <div class="row">{cards(({ address, group }) => group === name && address === master)}</div>
             {replicas.length > 0 && (
               <div class="row branches">

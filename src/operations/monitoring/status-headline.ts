@@ -3,7 +3,15 @@ import { formatTimestamp } from '../../base/log/timestamp.js';
 import { DAY_MS } from '../../base/platform/units.js';
 import { enumerated, formatDuration, joinedSentences, listed, sentencesOf } from '../../base/text/format.js';
 import type { Fact } from './model/facts/observed-fact.js';
-import type { Cause, FindingCode, GroupStatus, MigrationStatus, Status } from './model/status.js';
+import {
+  groupName,
+  type Cause,
+  type FindingCode,
+  type GroupStatus,
+  type MigrationStatus,
+  type OpenAccess,
+  type Status,
+} from './model/status.js';
 
 /** The findings about the design of a deployment, which may be intended, and not about something that is broken. */
 const DESIGN_FINDINGS: readonly FindingCode[] = [
@@ -69,7 +77,7 @@ export function paragraphsOf(status: Status, utcOffsetMs: number, maxMembers = 3
 export function forecastsOf(groups: readonly GroupStatus[]): { own: string[]; shared: string[] } {
   const sentences = groups.map(({ forecast }) => sentencesOf(forecast));
   const holdersOf = (sentence: string): string[] =>
-    groups.filter((_, index) => sentences[index].includes(sentence)).map(({ name }) => name);
+    groups.filter((_, index) => sentences[index].includes(sentence)).map(groupName);
   const repeated = [...new Set(sentences.flat())].filter((sentence) => holdersOf(sentence).length > 1);
   return {
     own: sentences.map((each) => each.filter((sentence) => !repeated.includes(sentence)).join(' ')),
@@ -82,6 +90,15 @@ export function forecastsOf(groups: readonly GroupStatus[]): { own: string[]; sh
       return `${start}, ${clause}`;
     }),
   };
+}
+
+/** Null if nothing is open. */
+export function openAccessText({ sentinels, buses }: OpenAccess): string | null {
+  if (sentinels.length > 0)
+    return `No password protects the ${sentinels.length === 1 ? 'sentinel' : 'sentinels'} ${enumerated(sentinels)}, so anybody who can connect can redirect the clients.`;
+  if (buses.length > 0)
+    return `The cluster bus of ${enumerated(buses)} accepts anybody who can connect, and such a peer can take over slots.`;
+  return null;
 }
 
 /** Formats a fact, such as `false: a accepts writes (OOM at a trial write, 200 ms ago)`. */

@@ -20,6 +20,7 @@ import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import { backupAssignment } from '../../../member/decisions/backup-assignment.js';
 import type { Member } from '../../../member/member.js';
 import { StatusConditionTimer } from '../../../member/model/status-condition-timer.js';
+import { latestKnown, type RestorePoint } from '../../../member/model/backup-knowledge.js';
 import { ServeError } from '../../../member/model/errors.js';
 import type { RunningProcess } from '../../../member/model/settings.js';
 import { eventText, isWarning } from '../backup/backup-event-messages.js';
@@ -44,6 +45,9 @@ export class MemberBackup {
   private process: RunningProcess | null = null;
   private unsubscribe: (() => void) | null = null;
   private killing: Timer | null = null;
+  /** The current problem of the running follower, and when this member last had any. */
+  private followerProblem: string | null = null;
+  private problemAtMs = 0;
   private givenPassword = '';
   private restartAtMs = -Infinity;
   private restartDelayMs = FIRST_RESTART_DELAY_MS;
@@ -125,8 +129,7 @@ export class MemberBackup {
     if (password !== this.givenPassword) this.endProcess();
     this.givenPassword = password;
     const others = member.otherReports;
-    for (const { backup } of others)
-      if (backup?.place === this.report.place) this.recordNewest(backup.newestMs);
+    for (const { backup } of others) if (backup?.place === this.report.place) this.recordNewest(backup);
     const duty = backupAssignment(member.report, others);
     const afterMs = 'afterMs' in duty ? duty.afterMs : 0;
     const dues = (['start', 'relieve'] as const).map((kind) =>
@@ -134,7 +137,6 @@ export class MemberBackup {
     );
     if (duty.kind === 'none') {
       this.endProcess();
-      this.update({ problem: null });
     } else if (dues.includes(true) && member.isReady && hasReached(member.schedule, this.restartAtMs)) {
       this.startProcess();
     }
@@ -191,10 +193,10 @@ export class MemberBackup {
       this.log.warning(`The continuous backup process exited with ${how}.`);
       this.restartAtMs = this.machine.platform.clock.monotonicMs() + this.restartDelayMs;
       this.restartDelayMs = Math.min(2 * this.restartDelayMs, MAX_RESTART_DELAY_MS);
-      this.update({ problem: this.report.problem ?? `The backup process exited with ${how}.` });
+      this.recordProblem(this.report.problem ?? `The backup process exited with ${how}.`);
     }
     this.killing?.cancel();
-    this.killing = this.process = null;
+    this.killing = this.process = this.followerProblem = null;
     this.update({ runsSinceMs: null, isStandby: false });
     this.onStopped?.();
   }
@@ -203,16 +205,26 @@ export class MemberBackup {
   private handleOutputLine(line: string): void {
     if (!/^\{".*\}$/.test(line)) return this.log.warning(line);
     const reported = JSON.parse(textFromBytes(line)) as FollowerEvent | FollowerProgress | { error: string };
-    if ('error' in reported) return this.update({ problem: reported.error });
+    if ('error' in reported) return this.recordProblem(reported.error);
     if (reported.event !== 'progress')
       return this.log[isWarning(reported) ? 'warning' : 'notice'](bytesFromText(eventText(reported)));
     if (reported.newestMs !== null) this.restartDelayMs = FIRST_RESTART_DELAY_MS;
-    this.recordNewest(reported.newestMs);
-    this.update({ problem: reported.problem, isStandby: reported.isStandby });
+    this.followerProblem = reported.problem;
+    if (reported.problem !== null) this.recordProblem(reported.problem);
+    this.recordNewest(reported);
+    this.update({ isStandby: reported.isStandby });
   }
 
-  private recordNewest(newestMs: number | null): void {
-    if (newestMs !== null && newestMs > (this.report.newestMs ?? 0)) this.update({ newestMs });
+  private recordProblem(problem: string): void {
+    this.problemAtMs = this.machine.platform.clock.nowMs();
+    this.update({ problem });
+  }
+
+  /** Only a later restore point ends a problem, because a follower that has just started, or that stands by, has not met it yet. */
+  private recordNewest(point: RestorePoint): void {
+    const { newestMs, checkedMs } = latestKnown([this.report, point]);
+    const isResolved = this.followerProblem === null && (newestMs ?? 0) > this.problemAtMs;
+    this.update({ newestMs, checkedMs, problem: isResolved ? null : this.report.problem });
   }
 
   private update(change: Partial<BackupReport>): void {

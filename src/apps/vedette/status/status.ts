@@ -1,12 +1,9 @@
 /** `vedette status`: reads a topology once, and prints its members, the verdicts and the findings. */
-import {
-  findOpenAccess,
-  openAccessText,
-  type OpenAccess,
-} from '../../../operations/monitoring/hardening/unauthenticated-access.js';
+import { findOpenAccess } from '../../../operations/monitoring/hardening/unauthenticated-access.js';
 import { assess } from '../../../operations/monitoring/model/assess-topology.js';
 import type { Health, Status } from '../../../operations/monitoring/model/status.js';
 import { TopologySurvey } from '../../../operations/monitoring/reading/topology-survey.js';
+import { openAccessText } from '../../../operations/monitoring/status-headline.js';
 import { noteTextsOf } from '../../../member/model/status-report.js';
 import type { OutputPrinter } from '../output-printer.js';
 import type { Access } from '../target-flags.js';
@@ -44,10 +41,7 @@ export function utcOffsetOf({ machine: { clock } }: Access): number {
 }
 
 /** @param checksAccess also look for instances that need no login, unless members run them */
-export async function readStatus(
-  { machine, target, cli }: Access,
-  checksAccess = false,
-): Promise<Status & { readonly openAccess?: OpenAccess }> {
+export async function readStatus({ machine, target, cli }: Access, checksAccess = false): Promise<Status> {
   const survey = new TopologySurvey(machine, target);
   try {
     const model = assess(await survey.readAll(), cli);

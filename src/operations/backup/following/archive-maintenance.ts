@@ -13,7 +13,7 @@ import {
   snapshotName,
   SNAPSHOTS,
 } from '../format/object-names.js';
-import { systemOf } from '../format/snapshots.js';
+import { hasAllFiles, systemOf } from '../format/snapshots.js';
 import { joinSummaries } from '../format/segment-summaries.js';
 import type { Manifest, Summary } from '../format/types.js';
 import { inParallel } from '../../../base/platform/concurrent-map.js';
@@ -92,9 +92,7 @@ export async function deleteExpired(
   const names = await location.list(SNAPSHOTS);
   const present = new Set(names);
   // A snapshot whose file is lost must not replace an older one.
-  const intact = found.manifests.filter(({ id, files }) =>
-    files.every(({ name }) => present.has(snapshotName(id, name))),
-  );
+  const intact = found.manifests.filter((manifest) => hasAllFiles(manifest, present));
   const expired = expiredOf({ ...found, manifests: intact }, retention);
   const gone = new Set<Manifest | Summary>();
   const holds = holdsIn(names, retention.nowMs);

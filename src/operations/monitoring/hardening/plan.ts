@@ -9,7 +9,7 @@ import { formatDuration } from '../../../base/text/format.js';
 import { refusesConfig } from '../model/advice/advice-writer.js';
 import { line } from '../model/advice/step.js';
 import { isolatedWritesMs } from '../model/data-loss-exposure.js';
-import { allServers } from '../model/findings/rule.js';
+import { allServers } from '../model/topology.js';
 import { viewOf } from '../model/sentinel-views.js';
 import {
   isVedette,
@@ -21,7 +21,8 @@ import {
   type Topology,
 } from '../model/topology.js';
 import { numberIn } from '../../../client/printable-text.js';
-import { openAccessText, type OpenAccess } from './unauthenticated-access.js';
+import type { OpenAccess } from '../model/status.js';
+import { openAccessText } from '../status-headline.js';
 import { HardeningScript, type CliPrefixes, type Hardening } from './hardening-script.js';
 import type { Permission, ServerFacts } from './server-facts.js';
 
@@ -33,6 +34,8 @@ const RECOMMENDED_TIMEOUT_MS = 3000;
 /** A timeout below this gets no note, because lowering it would gain too little. */
 const LONG_TIMEOUT_MS = 10_000;
 const DEFAULT_MAX_LAG_SECONDS = 10;
+const REWRITE_LIMIT_SECONDS = 3600;
+const DURABLE_LIMIT_SECONDS = 300;
 
 interface Context {
   readonly script: HardeningScript;
@@ -162,15 +165,15 @@ function grant(
 
 /** A server that restarts with `appendonly yes` loads only its AOF, so the AOF must be complete before the setting is saved. */
 function enableAof({ script }: Context, servers: readonly Server[]): void {
-  const isUnfinished = line([
-    'grep',
-    '-qE',
-    'aof_rewrite_(in_progress|scheduled):1|aof_last_bgrewrite_status:err',
-  ]);
   for (const server of servers.filter((each) => settingOf(each, 'appendonly') !== 'yes'))
     script.step('Turn the AOF on, one server at a time. Each writes its whole dataset to its disk.', [
       script.set(server, 'appendonly', 'yes'),
-      `while ${script.command(server, ['INFO', 'persistence'])} | ${isUnfinished}; do sleep 1; done`,
+      script.waitFor(server, 'persistence', {
+        done: '*aof_rewrite_in_progress:0*aof_rewrite_scheduled:0*aof_last_bgrewrite_status:ok*',
+        failed: '*aof_rewrite_in_progress:0*aof_last_bgrewrite_status:err*',
+        limitSeconds: REWRITE_LIMIT_SECONDS,
+        subject: 'The first AOF rewrite',
+      }),
     ]);
 }
 
@@ -189,7 +192,11 @@ function makeDurable(script: HardeningScript, group: Group): void {
     'Turn durable mode on, so that no failover loses an acknowledged write. Each write then waits for a round trip to the replicas, and a master without them accepts none.',
     [
       ...commands,
-      `until ${script.command(group.master, ['INFO', 'replication'])} | grep -q ${field}; do sleep 1; done`,
+      script.waitFor(group.master, 'replication', {
+        done: `*${field}*`,
+        limitSeconds: DURABLE_LIMIT_SECONDS,
+        subject: 'The switch to durable mode',
+      }),
     ],
   );
   if (group.electors === 'sentinels' && !group.voters.every(isVedette))
