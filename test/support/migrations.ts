@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished } from 'vitest';
 import type { Member } from '../../src/apps/topologies/member.js';
+import type { Reply } from '../../src/client/reply.js';
 import { RealServers } from './real-servers.js';
 import { VEDETTE } from './restores.js';
 import { pauseWriter } from './steady-writer.js';
@@ -59,6 +60,12 @@ export class StepProcess {
     while (!this.hasEnded && String(await read()) === first) await pauseWriter();
     await this.kill();
   }
+}
+
+/** Sends a command to a target that may be closed. */
+export async function readCopy(target: Member, line: string): Promise<Reply> {
+  await target.call('MIGRATION', 'READ');
+  return await target.call(...line.split(' '));
 }
 
 export function stepsBetween(from: string, to: string, ...common: string[]) {

@@ -1,4 +1,5 @@
 /** Runs the commands of `vedette` for backups, and reads the data that tests compare after a restore. */
+import { replyOrError } from '../../src/client/connection.js';
 import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { formatAddress } from '../../src/client/address.js';
@@ -38,6 +39,8 @@ export async function dataOf(masters: readonly Member[]): Promise<string[]> {
 async function linesOf(master: Member): Promise<{ keys: string[]; libraries: string }> {
   const connection = await master.openConnection(LIMIT_MS);
   try {
+    // Only the closed target of a migration needs this, and stock servers refuse it.
+    await replyOrError(connection, ['MIGRATION', 'READ']);
     const keys = datasetOf(await connection.call(...DATASET_REQUEST));
     for (const line of keys.slice()) {
       const [database, key, type] = JSON.parse(line) as [number, string, string];

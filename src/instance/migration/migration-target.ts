@@ -7,14 +7,12 @@ import type { Request } from '../../base/resp/request.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
 import { KEEPS_EXPIRED_FIELD, MIGRATION_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Client } from '../../engine/server/clients/client.js';
-import type { Command, CommandSpec } from '../../engine/server/dispatch/command.js';
-import { GateRank, type Gate } from '../../engine/server/dispatch/command-gates.js';
+import type { CommandSpec } from '../../engine/server/dispatch/command.js';
 import { NO_DATABASE } from '../../engine/server/dispatch/propagation.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
 import { MIGRATION_RECORD_PREFIX, recordCommand } from '../../replication/replconf-records.js';
 import type { Replication } from '../../replication/replication.js';
-import { writesKeys } from '../../replication/role-command-gates.js';
 import { applyBatch } from './write-batch.js';
 import {
   cleared,
@@ -22,22 +20,22 @@ import {
   MIGRATION_COMMAND,
   parseRecord,
   refusesClients,
-  SLOT_MOVES,
   type MigrationRecord,
 } from './migration-record.js';
+import { ClosedTargetGate } from './closed-target-gate.js';
 import { IncompleteRestoreGate } from './incomplete-restore-gate.js';
 import { Sweep, SWEEP_ACTIONS } from './previous-import-keys.js';
 
 const IMPORTING_ERROR =
-  'MIGRATING This server is the target of a migration, and accepts writes after its cutover.';
-const ROLLED_BACK_ERROR = 'MIGRATING This server accepts no writes, because its migration is rolled back.';
+  'MIGRATING This server is the target of a migration, and serves clients after its cutover.';
+const ROLLED_BACK_ERROR = 'MIGRATING This server serves no clients, because its migration is rolled back.';
 const BATCH_TOO_LARGE_ERROR = 'ERR the batch is larger than 2 GB';
 const BATCH_INDEX = 4;
 const MAX_BATCH_BYTES = 2 ** 31 - 1;
 
-export class MigrationTarget implements Gate {
-  readonly rank = GateRank.Migration;
+export class MigrationTarget {
   record: MigrationRecord = {};
+  private readonly gate: ClosedTargetGate;
   private readonly restores: IncompleteRestoreGate;
   private applier: Client | null = null;
   /**
@@ -52,6 +50,7 @@ export class MigrationTarget implements Gate {
     replication: Replication,
     { snapshots }: Persistence,
   ) {
+    this.gate = new ClosedTargetGate(server, () => this.refusalText);
     this.restores = new IncompleteRestoreGate(server, (client, restores) =>
       this.apply(client, Buffer.alloc(0), { restores }),
     );
@@ -89,11 +88,6 @@ export class MigrationTarget implements Gate {
     ];
   }
 
-  refusal(client: Client, command: Command): string | null {
-    if (command.parent?.name === MIGRATION_COMMAND) return null;
-    return writesKeys(client, command) || SLOT_MOVES.has(command.fullName) ? this.refusalText : null;
-  }
-
   adoptLoadedRecord(): void {
     const { loadedFields } = this.server.keyspace;
     const json = loadedFields.get(MIGRATION_FIELD);
@@ -129,6 +123,7 @@ export class MigrationTarget implements Gate {
       flags: [],
       subcommands: [
         this.restores.commandSpec(),
+        this.gate.commandSpec(),
         {
           name: 'state',
           summary: 'Returns the record of the migration.',
@@ -263,12 +258,8 @@ export class MigrationTarget implements Gate {
     if (server.isMigrating === isClosed) return;
     server.isMigrating = isClosed;
     server.keyspace.expiryPaused = server.isMigrating || server.pause.isActive;
-    if (!server.isMigrating) return server.gates.remove(this);
-    server.gates.add(this);
-    // Unblocks waiting writers, because a blocked BLPOP has already passed the gate, and would consume migrated elements.
-    for (const client of [...server.clients.all()])
-      if (client.blocked?.kind === 'keys' && client.command?.isWrite === true)
-        server.blocking.unblock(client, this.refusalText);
+    if (isClosed) this.gate.close();
+    else this.gate.open();
   }
 }
 

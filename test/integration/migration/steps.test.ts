@@ -16,6 +16,7 @@ import {
   newPool,
   PATIENTLY,
   QUICK_SYNC,
+  readCopy,
   stepsBetween,
 } from '../../support/migrations.js';
 import { oracleEngine, ORACLES } from '../../support/oracles.js';
@@ -83,7 +84,7 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
       await step('check').killAtChangeOf(callsOf('scan'));
       expect(await step('check').exits()).toContain('1 master, 1 replica');
       expect([await source.info('sync_full', 'stats'), await acceptsWrites(target)]).toEqual(['1', true]);
-      await step('follow').killAtChangeOf(() => send(target, 'DBSIZE'));
+      await step('follow').killAtChangeOf(() => readCopy(target, 'DBSIZE'));
       await (await step('follow').prints('Following')).kill();
       const follower = await step('follow').prints('Following');
       await target.restart();
@@ -183,7 +184,7 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
     await follower.prints('Retrying');
     await expect.poll(async () => (await group.master()) !== group.firstMaster, PATIENTLY).toBe(true);
     await send(await group.master(), 'SET promoted 1');
-    await expect.poll(() => send(target, 'GET promoted'), PATIENTLY).toBe('1');
+    await expect.poll(() => readCopy(target, 'GET promoted'), PATIENTLY).toBe('1');
     await step('verify').exits();
     expect(await step('cutover').exits(1)).toContain('--ignore-unreachable');
     await step('cutover', '--ignore-unreachable').exits();
@@ -291,7 +292,7 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
     await fillEveryType(source);
     await sendAll(source, 'MSET extra 1 value 1 type 1 expiry 1', 'HSET field a 1');
     expect(await step('follow', '--json').exits(2)).toContain('vedette migrate copy --writers-stopped');
-    await step('copy', '--writers-stopped').killAtChangeOf(() => send(target, 'DBSIZE'));
+    await step('copy', '--writers-stopped').killAtChangeOf(() => readCopy(target, 'DBSIZE'));
     await step('copy', '--writers-stopped').exits();
     await sendAll(
       source,

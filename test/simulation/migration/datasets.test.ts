@@ -50,10 +50,10 @@ describe('a source that returns', () => {
   });
 
   test('empty during the first full copy does not replace the keys that have arrived', async () => {
-    const { deployments, operator, call, run, restartEmpty } = migration();
+    const { copy, deployments, operator, call, run, restartEmpty } = migration();
     call('s1', 'DEBUG POPULATE 30000 filler 100');
     const follower = operator.start('follow');
-    await operator.pass(60_000, () => Number(call('t1', 'DBSIZE')) > 0);
+    await operator.pass(60_000, () => copy().size > 0);
     follower.kill();
     await operator.pass(100);
     expect(deployments.record()['position:0']).toBeUndefined();
@@ -74,7 +74,7 @@ describe('a source that returns', () => {
   });
 
   test('older after a rollback keeps an abort from deleting the target', async () => {
-    const { deployments, world, call, run } = migration();
+    const { copy, deployments, world, call, run } = migration();
     call('s1', 'SAVE');
     const snapshot = deployments.snapshotOf('s1')!;
     await run(null, 'follow');
@@ -85,7 +85,7 @@ describe('a source that returns', () => {
     deployments.replaceSnapshot('s1', snapshot);
     deployments.startSources(['s1']);
     expect(await run(1, 'abort')).toContain('--discard-copy');
-    expect(call('t1', 'GET key:1')).toBe('later');
+    expect(copy().get('key:1')).toBe('later');
   });
 
   test('after it was given up is not overwritten by a rollback', async () => {

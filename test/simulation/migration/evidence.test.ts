@@ -29,14 +29,14 @@ describe('the identity of a migration', () => {
   });
 
   test('notices another server at the same address, although it has as many keys', async () => {
-    const { call, run, restartEmpty } = migration();
+    const { copy, call, run, restartEmpty } = migration();
     await run(null, 'follow');
     restartEmpty();
     call('s1', 'DEBUG POPULATE 4000 stranger');
     expect(await run(1, 'follow')).toContain('may lack writes that only the target has');
-    expect(call('t1', 'DBSIZE')).toBe(1500);
+    expect(copy().size).toBe(1500);
     await run(null, 'follow', { replaceCopy: true });
-    expect(call('t1', 'DBSIZE')).toBe(4000);
+    expect(copy().size).toBe(4000);
   });
 
   test('keeps a cutover finished when the target is empty, and does not empty the source from it', async () => {
@@ -123,7 +123,7 @@ describe('a complete copy', () => {
   });
 
   test('is kept if one small shard of the source loses its keys', async () => {
-    const { deployments, world, call, run } = migration('from-cluster');
+    const { copy, deployments, world, call, run } = migration('from-cluster');
     for (const [tag, count] of [
       ['b', 300],
       ['a', 5],
@@ -135,11 +135,11 @@ describe('a complete copy', () => {
     world.kill(owner);
     deployments.start([owner], 3000);
     expect(await run(1, 'follow')).toContain('writes that only the target has');
-    expect(call('t1', 'DBSIZE')).toBe(305);
+    expect(copy().size).toBe(305);
   });
 
   test('is not deleted by an abort while the source is silent, empty or another one', async () => {
-    const { deployments, world, invariants, call, run, restartEmpty } = migration();
+    const { copy, deployments, world, invariants, call, run, restartEmpty } = migration();
     const recorded = { from: undefined };
     await run(null, 'follow');
     expect(await run(1, 'abort', { from: deployments.addressOf('other') })).toContain('is not the source');
@@ -149,14 +149,14 @@ describe('a complete copy', () => {
     expect(await run(1, 'abort', recorded)).toMatch(
       /lacks writes that only the target has, because it is empty.*--discard-copy/,
     );
-    expect(call('t1', 'DBSIZE')).toBe(1500);
+    expect(copy().size).toBe(1500);
     invariants.isAborting = true;
     await run(0, 'abort', { discardCopy: true });
-    expect(call('t1', 'DBSIZE')).toBe(0);
+    expect(copy().size).toBe(0);
   });
 
   test('is not deleted by an abort that cannot log in at the source', async () => {
-    const { deployments, invariants, call, run } = migration();
+    const { copy, deployments, invariants, call, run } = migration();
     await run(null, 'follow');
     call('s1', 'ACL SETUSER reader on >right +@all ~*');
     const loginWith = (password: string) => ({
@@ -165,20 +165,20 @@ describe('a complete copy', () => {
     call('s1', 'ACL SETUSER default -info');
     for (const flags of [{ from: undefined }, loginWith('wrong')])
       expect(await run(1, 'abort', flags)).toMatch(/cannot be checked.*--from.*--discard-copy/);
-    expect(call('t1', 'DBSIZE')).toBe(1500);
+    expect(copy().size).toBe(1500);
     invariants.isAborting = true;
     await run(0, 'abort', loginWith('right'));
   });
 
   test('is not replaced by an older snapshot with the same keys', async () => {
-    const { deployments, world, call, run } = migration();
+    const { copy, deployments, world, call, run } = migration();
     await run(null, 'follow');
     for (const line of ['SAVE', 'SET key:1 later']) call('s1', line);
     await run(null, 'follow');
     for (const name of ['s1', 's2']) world.kill(name);
     deployments.start(['s1', 's2'], 1500);
     expect(await run(1, 'follow')).toMatch(/lacks writes that only the target has.*--replace-copy/);
-    expect(call('t1', 'GET key:1')).toBe('later');
+    expect(copy().get('key:1')).toBe('later');
   });
 
   test('is not opened while the source is only stalled', async () => {
@@ -316,9 +316,11 @@ test('the check warns of a source that refuses EVAL_RO only if it can evict', as
   const usedBytes = Number(/used_memory:(\d+)/.exec(String(call('s1', 'INFO memory')))?.[1]);
   call('s1', `CONFIG SET maxmemory ${2 * usedBytes}`);
   call('s1', 'ACL SETUSER default -eval_ro');
-  expect(await run(0, 'check')).not.toContain('EVAL_RO');
+  expect(await run(0, 'check', { allowWiderDefault: true })).not.toContain('EVAL_RO');
   call('s1', 'CONFIG SET maxmemory-policy allkeys-lru');
-  expect(await run(0, 'check')).toMatch(/can evict keys, and the source refuses EVAL_RO/);
+  expect(await run(0, 'check', { allowWiderDefault: true })).toMatch(
+    /can evict keys, and the source refuses EVAL_RO/,
+  );
   call('s1', 'ACL SETUSER default +eval_ro');
-  expect(await run(0, 'check')).not.toContain('EVAL_RO');
+  expect(await run(0, 'check', { allowWiderDefault: true })).not.toContain('EVAL_RO');
 });

@@ -36,5 +36,17 @@ export function migration(layout: Layout = 'servers') {
   };
   const pairs = Array.from({ length: 1500 }, (_, number) => `key:${number} ${number}`);
   if (layout !== 'from-cluster') call('s1', `MSET ${pairs.join(' ')}`);
-  return { deployments, world, invariants, operator, call, run, addServer, restartEmpty, overflowBacklog };
+  const copy = (): Map<string, string> => deployments.dataAt(['t1']);
+  return {
+    copy,
+    deployments,
+    world,
+    invariants,
+    operator,
+    call,
+    run,
+    addServer,
+    restartEmpty,
+    overflowBacklog,
+  };
 }

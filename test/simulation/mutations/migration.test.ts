@@ -1,7 +1,7 @@
 /** Deliberate faults in a migration. The tests in ../migration/ are the controls of the scripted run. */
 import { expect, onTestFinished, test } from 'vitest';
 import { Propagation } from '../../../src/engine/server/dispatch/propagation.js';
-import { MigrationTarget } from '../../../src/instance/migration/migration-target.js';
+import { ClosedTargetGate } from '../../../src/instance/migration/closed-target-gate.js';
 import { FullResyncGuard } from '../../../src/operations/migration/copying/full-resync-guard.js';
 import { ShardCopier } from '../../../src/operations/migration/copying/shard-copier.js';
 import { SourceIdentity } from '../../../src/operations/migration/source-identity.js';
@@ -22,7 +22,7 @@ import { runMigration } from '../migration/random-migration.js';
 import { all, overwrite, patch, type Patch } from './patch.js';
 
 const MUTATIONS: Record<string, () => Patch[]> = {
-  'a migrating target accepts other writers': () => patch(MigrationTarget, 'refusal', () => () => null),
+  'a migrating target accepts other writers': () => patch(ClosedTargetGate, 'refusal', () => () => null),
   "the target's replicas do not get the record of the migration": () =>
     patch(
       Propagation,

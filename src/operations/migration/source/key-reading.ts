@@ -1,6 +1,7 @@
 /** Reads the keys of all masters of a side by SCAN and DUMP, which every server and managed service offers. */
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { sameAddress, type HostAndPort } from '../../../client/address.js';
+import { MIGRATION_COMMAND } from '../../../instance/migration/migration-record.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
 import type { Shards, MigrationSide } from '../migration-side.js';
 import { describeEvictions } from './eviction-guard.js';
@@ -43,6 +44,9 @@ export class KeyReader {
       ({ address }) => !shards.masters.some((owner) => sameAddress(owner.address, address)),
     );
     return await side.withLinks([...shards.masters, ...others], async (links) => {
+      // A server that has no closed copy needs no permission, so a refusal is left to the reads.
+      if (shards.masters[0].info.has('vedette_version'))
+        await Promise.all(links.map((link) => link.request([MIGRATION_COMMAND, 'READ'])));
       const reader = new KeyReader(shards, links, side);
       await Promise.all(reader.readers.map((each) => each.open()));
       return await use(reader);
