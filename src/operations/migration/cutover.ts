@@ -33,7 +33,7 @@ import { describeProblems, type Inventory, type SourceServer } from './source/se
 import { AclUserRollback } from './source/acl-user-rollback.js';
 import { dismissWaitingClients } from './source/disconnect-blocked-clients.js';
 import { writeCounters } from './source/write-counters.js';
-import { copyAccess } from './target/acl-and-config-copy.js';
+import { copyAccess, planAccess } from './target/acl-and-config-copy.js';
 import { catchUp } from './target/replication-catch-up.js';
 import { describeClone } from './target/clone-detection.js';
 import { fallbackRecords } from './target/previous-import-retention.js';
@@ -54,6 +54,8 @@ export interface CutoverOptions extends FenceOptions {
   readonly isSourceLost: boolean;
   /** The operator accepts a fence that a restart removes, or that scripts can pass. */
   readonly allowsWeakFence?: boolean;
+  /** The operator accepts that the target's user default lacks the restrictions of the source's. */
+  readonly allowsWiderDefault?: boolean;
 }
 
 export interface CutoverResult extends FenceReport {
@@ -158,6 +160,8 @@ export class Cutover {
     if (state.first.scanned !== undefined && !options.areWritersStopped)
       refuse('A copy by SCAN receives no later writes. Keep the writers stopped, and add --writers-stopped.');
     if (state.first.scanned !== undefined && state.hasRetainedKeys) refuse(INCOMPLETE_SCAN);
+    const widening = options.allowsWiderDefault === true ? null : (await planAccess(context, state)).widening;
+    if (widening !== null) refuse(widening);
     if (options.areWritersStopped) this.counters = await writeCounters(context.source);
     else if (options.allowsWeakFence !== true) await expectStrongFence(context, inventory);
     await this.expectCapacity(state);

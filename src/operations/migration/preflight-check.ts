@@ -30,12 +30,15 @@ export interface CheckOptions {
   /** The next step does a full resynchronization even if the streams could continue. */
   readonly needsFullSync?: boolean;
   readonly replacesCopy?: boolean;
+  readonly allowsWiderDefault?: boolean;
 }
 
 export async function check(context: MigrationContext, options: CheckOptions): Promise<CheckReport> {
   const facts = await retrying(context, () => readFacts(context, options.sampleSize));
   const { shards, keyCount } = facts.target.state;
-  const findings = findingsOf(facts);
+  const findings = findingsOf(facts).filter(
+    ({ code }) => code !== 'default-user' || options.allowsWiderDefault !== true,
+  );
   const text = await retrying(context, () => targetBlocker(context, options));
   if (text !== null) findings.unshift({ severity: 'blocker', code: 'target', text });
   return {

@@ -1,11 +1,13 @@
 /** Sets and removes the source's fence for a cutover or a rollback. The target stores what is needed to undo it. */
 import { formatAddress } from '../../client/address.js';
 import { rangesOf } from '../../client/cluster-nodes.js';
+import type { Reply } from '../../client/reply.js';
 import type { MigrationRecord } from '../../instance/migration/migration-record.js';
 import { retrying, type MigrationContext } from './context.js';
 import { refuse, unavailable } from './errors.js';
 import type { MigrationSide } from './migration-side.js';
 import {
+  doubtAboutRestart,
   fenceCommands,
   formerIn,
   formerSettingsOf,
@@ -16,7 +18,8 @@ import {
   type FormerSettings,
 } from './source/write-fence.js';
 import { describeProblems, isMaster, type Inventory, type SourceServer } from './source/server-inventory.js';
-import { isOldRedis } from './source/legacy-redis-versions.js';
+import { isOldRedis, releaseOf } from './source/legacy-redis-versions.js';
+import type { Categories } from './source/unfenced-rules.js';
 import {
   deleteSavedUsers,
   hasReadFence,
@@ -29,6 +32,9 @@ import { TargetMigrationState } from './target/target-migration-state.js';
 
 /** Replaces the id of an operation while the fence of an uncommitted cutover is being removed, so that no cutover relies on it. */
 export const UNDOING = 'undoing';
+
+const WEAK_FENCE_CONSENT =
+  'To accept that applications may write there after the cutover, and lose those writes, add --allow-weak-fence.';
 
 export interface FenceOptions {
   /** The operator has stopped the source's writers, so it gets no fence. */
@@ -110,6 +116,8 @@ export async function expectStrongFence({ source }: MigrationContext, inventory:
     .filter(({ info, users }) => isOldRedis(info) && users === null)
     .map(({ name }) => name);
   refuseWeakFence(inventory, failures.length === 0 ? [] : [describeProblems(failures)], scriptable);
+  const [doubt] = servers.flatMap((server) => doubtAboutRestart(server) ?? []);
+  if (doubt !== undefined) refuse(`${doubt} Plan to stop the server for good. ${WEAK_FENCE_CONSENT}`);
 }
 
 /** Refuses a fence that cannot be saved, or that scripts can pass at a server where scripts have run. */
@@ -118,18 +126,16 @@ export function refuseWeakFence(
   unsaved: readonly string[],
   scriptable: readonly string[],
 ): void {
-  const consent =
-    'To accept that applications may write there after the cutover, and lose those writes, add --allow-weak-fence.';
   if (unsaved.length > 0)
     refuse(
-      `A restart would remove the fence of ${unsaved.join(', ')}, because it cannot be saved. Give the server a writable configuration file, or plan to stop it for good. ${consent}`,
+      `A restart would remove the fence of ${unsaved.join(', ')}, because it cannot be saved. Give the server a writable configuration file, or plan to stop it for good. ${WEAK_FENCE_CONSENT}`,
     );
   const inUse = servers.find(
     ({ name, info }) => scriptable.includes(name) && info.get('number_of_cached_scripts') !== '0',
   );
   if (inUse !== undefined)
     refuse(
-      `${inUse.name} has scripts, and the fence cannot stop their writes without an ACL before Redis 7.0. Stop the clients that run them. ${consent}`,
+      `${inUse.name} has scripts, and the fence cannot stop their writes without an ACL before Redis 7.0. Stop the clients that run them. ${WEAK_FENCE_CONSENT}`,
     );
 }
 
@@ -203,7 +209,11 @@ export async function unfence(
 ): Promise<void> {
   const { source } = context;
   const allowWrites = (server: SourceServer) => (isFenced(server) ? unfenceCommands(server, former) : []);
-  for (const commandsFor of [restoreUsers, deleteSavedUsers, allowWrites]) {
+  const categories = new Map<SourceServer, Categories>();
+  for (const server of servers.filter((each) => hasReadFence(each) && releaseOf(each.info) < 7.2))
+    categories.set(server, await aclCategories(source, server));
+  const allowReads = (server: SourceServer) => restoreUsers(server, categories.get(server) ?? null);
+  for (const commandsFor of [allowReads, deleteSavedUsers, allowWrites]) {
     const failures = await sendToEach(source.servers, servers, commandsFor);
     if (failures.length > 0) unavailable(`${describeProblems(failures)} is still fenced`);
   }
@@ -216,6 +226,16 @@ export async function unfence(
     saveCommands(server).filter(([name]) => name !== 'CONFIG' || server.info.get('config_file') !== ''),
   );
   for (const name of namesOf(unsaved)) warnOfFence(context, name, former);
+}
+
+async function aclCategories({ servers }: MigrationSide, { address }: SourceServer): Promise<Categories> {
+  const textsIn = (reply: Reply): string[] => (Array.isArray(reply) ? reply.map(String) : []);
+  const names = textsIn((await servers.call(address, ['ACL', 'CAT']))[0]);
+  const members = await servers.pipeline(
+    address,
+    names.map((name) => ['ACL', 'CAT', name]),
+  );
+  return new Map(names.map((name, index) => [name, new Set(textsIn(members[index]))]));
 }
 
 function warnOfFence(

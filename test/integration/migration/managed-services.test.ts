@@ -51,17 +51,20 @@ describe('vedette migrate from a managed service', { timeout: 120_000 }, () => {
       ]);
       const target = await pool.start('vedette', ['databases 40']);
       const step = stepsBetween(await relay(source, hidden), nameOf(target));
+      const flags = ['--writers-stopped', '--allow-wider-default'];
       await source.call('AUTH', 'inspector', 'word');
       await sendAll(source, 'MSET a 1 b 2 far 3', 'MOVE far 37', 'HSET hash f 1', 'SET lease 1 EX 9000');
       await sendAll(source, 'XADD stream 1-1 f 1', 'XGROUP CREATE stream g 0');
-      expect(await step('check').exits(refused.length > 0 ? 2 : 0)).toContain('6 keys');
-      expect(await step('copy', '--writers-stopped').exits()).toContain('Compared 6 keys: no differences');
+      expect(await step('check', '--allow-wider-default').exits(refused.length > 0 ? 2 : 0)).toContain(
+        '6 keys',
+      );
+      expect(await step('copy', ...flags).exits()).toContain('Compared 6 keys: no differences');
       await step('abort', '--yes').exits();
-      await step('copy', '--writers-stopped').exits();
+      await step('copy', ...flags).exits();
       await send(source, 'SET forgotten 1');
-      await step('cutover', '--writers-stopped').exits(2);
-      await step('copy', '--writers-stopped', '--replace-copy').exits();
-      await step('cutover', '--writers-stopped').exits();
+      await step('cutover', ...flags).exits(2);
+      await step('copy', ...flags, '--replace-copy').exits();
+      await step('cutover', ...flags).exits();
       expect(await send(target, 'TTL lease')).toBeGreaterThan(8000);
       await sendAll(target, 'SET later 1', 'SWAPDB 37 20');
       await step('rollback', '--writers-stopped', '--yes', '--replace-source').exits();

@@ -12,7 +12,7 @@ import {
   type MigrationRecord,
 } from '../../../src/instance/migration/migration-record.js';
 import { SAVED_PREFIX } from '../../../src/operations/migration/source/read-fence.js';
-import { newPool, PATIENTLY, QUICK_SYNC, stepsBetween } from '../../support/migrations.js';
+import { newPool, PATIENTLY, QUICK_SYNC, readCopy, stepsBetween } from '../../support/migrations.js';
 import { oracleEngine, type Oracle } from '../../support/oracles.js';
 import { send, sendAll, waitFor } from '../../support/procedures.js';
 import { needs } from '../../support/programs.js';
@@ -70,7 +70,12 @@ export function testStockSource(oracle: Oracle): void {
       expect(found, output).toBe(status);
       return output;
     };
-    return { source, run, following: () => stepsBetween(sides[1], sides[3])('follow').prints('Following') };
+    return {
+      source,
+      run,
+      following: (...flags: string[]) =>
+        stepsBetween(sides[1], sides[3])('follow', ...flags).prints('Following'),
+    };
   }
 
   async function sourceWith(...lines: string[]) {
@@ -139,7 +144,9 @@ export function testStockSource(oracle: Oracle): void {
       }
       expect(await source.info('evicted_keys', 'stats')).toBe('0');
       await send(source, 'CONFIG SET maxmemory 100mb');
-      expect(await run(0, 'copy --writers-stopped')).toContain('Compared 1 key: no differences');
+      expect(await run(0, 'copy --writers-stopped --allow-wider-default')).toContain(
+        'Compared 1 key: no differences',
+      );
     });
 
     test('stops at a name that does not fit, before the source evicts', async () => {
@@ -207,11 +214,11 @@ export function testStockSource(oracle: Oracle): void {
       await send(source, 'SET old 1');
       expect(await run(0, 'check')).not.toContain('refuses');
       await send(source, 'ACL SETUSER default -flushdb -flushall -restore -exec -sadd -config|rewrite');
-      const report = await run(0, 'check');
+      const report = await run(0, 'check --allow-wider-default');
       for (const name of ['FLUSHALL', 'RESTORE', 'EXEC', 'SADD', 'CONFIG REWRITE'])
         expect(report).toContain(`${name} (`);
-      await following();
-      await run(0, 'cutover --allow-weak-fence');
+      await following('--allow-wider-default');
+      await run(0, 'cutover --allow-weak-fence --allow-wider-default');
       expect(await run(1, 'rollback --yes')).toContain('The source refuses RESTORE');
       for (const user of ['default', `${SAVED_PREFIX}default`])
         await send(source, `ACL SETUSER ${user} +@all`);
@@ -237,15 +244,26 @@ export function testStockSource(oracle: Oracle): void {
       expect(await send(source, 'FCALL one 0')).toBe(1);
     });
 
+    test('keeps the permissions that were revoked at the fenced source revoked', async () => {
+      const { source, run, following } = await sourceWith('user shop on nopass ~* &* +@all');
+      await following();
+      await run(0, 'cutover');
+      await send(source, 'ACL SETUSER shop -flushall -@write');
+      await run(0, 'rollback --yes');
+      const lines = ['GET a', 'EVAL 1 0', 'PUBLISH news 1', 'SET a 1', 'FLUSHALL'];
+      const replies = await Promise.all(lines.map((line) => send(source, `ACL DRYRUN shop ${line}`)));
+      expect(replies.map((reply) => reply === 'OK')).toEqual([true, true, true, false, false]);
+    });
+
     test('keeps the copy if the source restarts from an old snapshot of the same history', async () => {
       const { source, following } = await sourceWith();
       const follower = await following();
       await sendAll(source, 'SET old 1', 'SAVE', 'MSET a 1 b 1 c 1 d 1');
-      await expect.poll(() => send(target, 'DBSIZE'), PATIENTLY).toBe(5);
+      await expect.poll(() => readCopy(target, 'DBSIZE'), PATIENTLY).toBe(5);
       await source.kill();
       await source.restart();
       expect(await follower.exits(1)).toContain('lacks writes that only the target has');
-      expect(await send(target, 'DBSIZE')).toBe(5);
+      expect(await readCopy(target, 'DBSIZE')).toBe(5);
     });
 
     test("refuses a cutover while a replica is listed with its master's address", async () => {
@@ -315,7 +333,7 @@ export function testStockSource(oracle: Oracle): void {
       await follower.prints('slot 3300 is moving');
       for (const step of ['verify', 'cutover'])
         expect(await run(3, `${step} --wait 1ms`)).toContain('open slot');
-      expect(await send(target, 'DBSIZE')).toBe(2);
+      expect(await readCopy(target, 'DBSIZE')).toBe(2);
       await move('{b}2');
       for (const node of [receiver, owner]) await send(node, `CLUSTER SETSLOT 3300 NODE ${receiverId}`);
       await expect.poll(() => follower.output, PATIENTLY).toMatch(/again[^]*Following/);

@@ -77,11 +77,19 @@ describe('the fence', () => {
     expect(await run(0, 'cutover', { allowWeakFence: true })).toContain('a restart removes the fence');
   });
 
+  test('needs consent if the command line of a server may override it', async () => {
+    const { call, run } = migration();
+    call('s1', 'CONFIG SET min-replicas-to-write 1');
+    await run(null, 'follow');
+    expect(await run(1, 'cutover')).toMatch(/A restart may remove the fence.*--allow-weak-fence/);
+    await run(0, 'cutover', { allowWeakFence: true });
+  });
+
   test('names a server that goes on serving reads', async () => {
     const { call, run } = migration();
     call('s1', 'ACL SETUSER default -acl|setuser');
-    await run(null, 'follow');
-    expect(await run(0, 'cutover')).toContain('still serves stale reads');
+    await run(null, 'follow', { allowWiderDefault: true });
+    expect(await run(0, 'cutover', { allowWiderDefault: true })).toContain('still serves stale reads');
     await run(0, 'rollback');
   });
 
@@ -112,6 +120,23 @@ describe('the fence', () => {
 });
 
 describe('a rollback', () => {
+  test.each([
+    ['-flushall -@write', '&* +@all -flushall -@write'],
+    ['-get', '&* +@all -get'],
+    ['-@read', '&* +@all -@read'],
+    ['-@all +ping', '&* -@all +ping'],
+    ['resetchannels &news', 'resetchannels &news +@all'],
+  ])('keeps the change "%s" that a user has had at the fenced source', async (change, expected) => {
+    const { call, run } = migration();
+    for (const name of ['s1', 's2']) call(name, 'ACL SETUSER shop on nopass ~* &* +@all');
+    await run(null, 'follow');
+    await run(0, 'cutover');
+    call('s1', `ACL SETUSER shop ${change}`);
+    await run(0, 'rollback');
+    const [, shop] = call('s1', 'ACL LIST') as string[];
+    expect(shop.split('~* ')[1]).toBe(expected);
+  });
+
   test.each(['recorded', 'unrecorded'])(
     'revokes the logins that the target has revoked (%s users)',
     async (kind) => {
@@ -171,4 +196,14 @@ describe('a rollback', () => {
     expect(await run(1, 'rollback')).toContain('cannot be changed');
     expect([deployments.dataAt(['s1']).size, call('t1', 'INCR later')]).toEqual([1500, 2]);
   });
+});
+
+test('the restrictions of the user default block the copy and the cutover, until the target has them too', async () => {
+  const { call, run } = migration();
+  call('s1', 'ACL SETUSER default -keys');
+  expect(await run(2, 'follow')).toMatch(/blocker: .*-keys.*--allow-wider-default/);
+  await run(null, 'follow', { allowWiderDefault: true });
+  expect(await run(1, 'cutover')).toContain('--allow-wider-default');
+  call('t1', 'ACL SETUSER default -keys');
+  await run(0, 'cutover');
 });

@@ -44,6 +44,11 @@ export function addMigrateCommands(
       );
       addTlsOptions(addLoginOptions(command));
     }
+    if (['check', 'follow', 'copy', 'cutover'].includes(step))
+      command.option(
+        '--allow-wider-default',
+        "accept that the target's user default lacks the restrictions of the source's",
+      );
     return command
       .option('--timeout <time>', 'reply timeout for each server', millisecondsFrom(1), 3000)
       .option(
@@ -77,7 +82,7 @@ export function addMigrateCommands(
     .option('--verify', 'verify first, and compare the keys that keep changing while writes pause')
     .option(...WRITERS_STOPPED)
     .option(...IGNORE_UNREACHABLE)
-    .option('--allow-weak-fence', 'accept a fence that a restart removes, or that scripts can pass')
+    .option('--allow-weak-fence', 'accept a fence that a restart may remove, or that scripts can pass')
     .option(...ALLOW_EVICTION)
     .addOption(
       new Option(

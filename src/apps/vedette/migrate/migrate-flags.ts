@@ -30,6 +30,7 @@ export interface MigrateFlags extends LoginFlags, TlsFlags {
   readonly replaceSource?: true;
   readonly discardCopy?: true;
   readonly allowWeakFence?: true;
+  readonly allowWiderDefault?: true;
   readonly allowEviction?: true;
   readonly verify?: true;
   readonly yes?: true;

@@ -44,10 +44,15 @@ const STATUSES: Readonly<Record<MigrationErrorCode, number>> = {
 const QUICK_SAMPLE_KEYS = 1000;
 const CUT_OVER = 'The cutover is complete.';
 const ROLLBACK_TEXTS: Readonly<Record<RollbackOutcome, string>> = {
-  'rolled-back': "The source has the target's data, verified, and accepts writes. The target refuses them.",
+  'rolled-back': "The source has the target's data, verified, and accepts writes. The target is closed.",
   undone: 'The interrupted cutover is undone: the source accepts writes, and the target does not.',
-  unchanged: 'There is no cutover to roll back. The target refuses writes.',
+  unchanged: 'There is no cutover to roll back. The target is closed.',
 };
+
+interface CopyConsents {
+  readonly replacesCopy: boolean;
+  readonly allowsWiderDefault: boolean;
+}
 
 interface Result {
   readonly status?: number;
@@ -137,20 +142,21 @@ async function run(
     ignoresUnreachable: flags.ignoreUnreachable === true,
   };
   const replacesCopy = flags.replaceCopy === true;
+  const allowsWiderDefault = flags.allowWiderDefault === true;
   const isClone = await admitTarget(context, state, step, flags);
   switch (step) {
     case 'check': {
-      const report = await check(context, { sampleSize: flags.sample ?? 0 });
+      const report = await check(context, { sampleSize: flags.sample ?? 0, allowsWiderDefault });
       const isBlocked = report.findings.some(({ severity }) => severity === 'blocker');
       return { status: isBlocked ? FINDINGS_STATUS : 0, fields: report, lines: checkLines(report) };
     }
     case 'follow':
-      return await follow(context, state, replacesCopy, isClone);
+      return await follow(context, state, { replacesCopy, allowsWiderDefault }, isClone);
     case 'copy':
       // The check itself could make the source evict keys.
       await retrying(context, () => expectRoomToRead(context.source));
       return (
-        (await blockersOf(context, step, replacesCopy)) ??
+        (await blockersOf(context, step, { replacesCopy, allowsWiderDefault })) ??
         verificationResult(await copyByScan(context, replacesCopy))
       );
     case 'verify':
@@ -160,6 +166,7 @@ async function run(
         verifies: flags.verify === true,
         isSourceLost: flags.sourceLost === true,
         allowsWeakFence: flags.allowWeakFence === true,
+        allowsWiderDefault,
         ...fencing,
       }).run();
       return { fields: result, lines: cutoverLines(result) };
@@ -197,9 +204,10 @@ async function admitTarget(
 async function follow(
   context: MigrationContext,
   state: TargetMigrationState,
-  replacesCopy: boolean,
+  consents: CopyConsents,
   isClone: boolean,
 ): Promise<Result> {
+  const { replacesCopy } = consents;
   const { source } = context;
   const { first, keyCount, isOneCopy } = state;
   const hasSameName = first.source === source.name;
@@ -212,7 +220,7 @@ async function follow(
   }
   const isResumed =
     first.phase === 'importing' && hasSameName && isOneCopy && first.scanned === undefined && !replacesCopy;
-  const blockers = isResumed ? null : await blockersOf(context, 'follow', replacesCopy);
+  const blockers = isResumed ? null : await blockersOf(context, 'follow', consents);
   if (blockers !== null) return blockers;
   const ending = new AbortController();
   const stopListening = onTerminationSignal(context.platform, () => ending.abort());
@@ -229,9 +237,9 @@ async function follow(
 async function blockersOf(
   context: MigrationContext,
   step: 'follow' | 'copy',
-  replacesCopy: boolean,
+  consents: CopyConsents,
 ): Promise<Result | null> {
-  const options = { sampleSize: QUICK_SAMPLE_KEYS, needsFullSync: step === 'copy', replacesCopy };
+  const options = { sampleSize: QUICK_SAMPLE_KEYS, needsFullSync: step === 'copy', ...consents };
   const all = (await check(context, options)).findings;
   for (const { severity, text } of all)
     if (severity === 'warning' && text !== context.source.hints.gap)

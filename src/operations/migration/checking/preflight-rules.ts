@@ -11,7 +11,7 @@ import { counted, formatBytes, formatDuration, listed } from '../../../base/text
 import { printable } from '../../../client/printable-text.js';
 import { IndependentKeyCount } from '../source/independent-key-count.js';
 import { describeLackOfRoom } from '../source/eviction-guard.js';
-import { hasForeignFence, isFenced } from '../source/write-fence.js';
+import { doubtAboutRestart, hasForeignFence, isFenced } from '../source/write-fence.js';
 import { describeProblems, type SourceServer } from '../source/server-inventory.js';
 import { isOldRedis } from '../source/legacy-redis-versions.js';
 import { maxUnsplitReplyBytes } from '../source/value-reader.js';
@@ -43,6 +43,7 @@ export interface Finding {
     | 'psync'
     | 'permissions'
     | 'access'
+    | 'default-user'
     | 'databases'
     | 'cross-slot';
   readonly text: string;
@@ -270,7 +271,9 @@ const permissions: Rule = function* ({ denials, inventory, target, shards }) {
   for (const text of texts) yield finding('warning', 'permissions', text);
 };
 
-function weaknessesOfFence({ name, info, users, isManaged }: SourceServer): string[] {
+function weaknessesOfFence(server: SourceServer): string[] {
+  const { name, info, users, isManaged } = server;
+  const doubt = doubtAboutRestart(server);
   const open = isOldRedis(info) ? 'reads, or the writes of scripts' : 'reads';
   return [
     ...(info.get('config_file') === '' && !isManaged
@@ -278,6 +281,7 @@ function weaknessesOfFence({ name, info, users, isManaged }: SourceServer): stri
           `${name} has no configuration file. A restart removes the fence, so the cutover needs --allow-weak-fence.`,
         ]
       : []),
+    ...(doubt === null ? [] : [`${doubt} The cutover needs --allow-weak-fence.`]),
     ...(users === null ? [`${name} has no ACL or refuses it, so the fence does not stop ${open}.`] : []),
   ];
 }
@@ -325,7 +329,8 @@ const unmeasuredValues: Rule = function* ({ inventory, shards, denials }) {
   }
 };
 
-const usersAndSettings: Rule = function* ({ access: { subjects, remarks, addsSyncs } }) {
+const usersAndSettings: Rule = function* ({ access: { subjects, remarks, addsSyncs, widening } }) {
+  if (widening !== null) yield finding('blocker', 'default-user', widening);
   for (const remark of remarks) yield finding('warning', 'access', remark);
   if (subjects.length > 0)
     yield finding('note', 'access', `Users and settings to copy: ${printable(subjects.join(', '))}.`);

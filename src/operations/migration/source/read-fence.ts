@@ -1,5 +1,5 @@
 /**
- * The part of the fence that stops reads and messages, as ACL commands. Pure.
+ * The part of the fence that stops reads, scripts and messages, as ACL commands. Pure.
  *
  * Each user loses those permissions, and a disabled backup user keeps the former ones. So each server has all that is needed to undo its
  * fence. The migration itself reads as the backup of its own user, which is enabled and has the same passwords.
@@ -10,6 +10,13 @@ import { isPasswordRule } from '../../../instance/administration/default-user.js
 import type { Args } from '../../backup/taking/source-connections.js';
 import type { SourceServer } from './server-inventory.js';
 import { isOldRedis } from './legacy-redis-versions.js';
+import {
+  deniedByFence,
+  unfenceChannels,
+  unfenceOrderedRules,
+  unfenceRecomputedRules,
+  type Categories,
+} from './unfenced-rules.js';
 
 export const SAVED_PREFIX = 'vedette:unfenced:';
 
@@ -55,14 +62,34 @@ export function restrictUsers(server: SourceServer): Args[] {
   return applicationUsers(server).map(([name, rules]) => setUser(name, restrictions(server, name, rules)));
 }
 
-/** These commands must have succeeded before {@link deleteSavedUsers}. */
-export function restoreUsers(server: SourceServer): Args[] {
+/**
+ * These commands must have succeeded before {@link deleteSavedUsers}.
+ * @param categories null if the server lists rules in their order
+ */
+export function restoreUsers(server: SourceServer, categories: Categories | null): Args[] {
+  const unfence = (saved: Args, present: Args): Args => {
+    const [before, now] = [saved, present].map((rules) => rules.filter(isCommandRule));
+    const channelsIn = (rules: Args): Args => rules.filter((rule) => rule.startsWith('&'));
+    const channels = unfenceChannels(channelsIn(saved), keptChannels(saved), channelsIn(present));
+    return [
+      ...(saved.some(isChannelRule) ? ['resetchannels', ...channels] : []),
+      ...(categories === null
+        ? unfenceOrderedRules(before, now)
+        : unfenceRecomputedRules(before, now, categories)),
+    ];
+  };
+  const keysIn = (rules: Args): Args => rules.filter((rule) => !isCommandRule(rule) && !isChannelRule(rule));
   return applicationUsers(server)
     .filter(([name]) => server.users?.has(SAVED_PREFIX + name))
     .map(([name, rules]) => {
-      const { root, selectors } = splitRules(rules);
-      const channels = root.some(isChannelRule) ? ['resetchannels', ...root.filter(isChannelRule)] : [];
-      return setUser(name, [...channels, ...root.filter(isCommandRule), ...replacing(selectors)]);
+      const [saved, present] = [splitRules(rules), splitRules(server.users?.get(name) ?? [])];
+      const selectors = present.selectors.map((now, index) => {
+        const before = saved.selectors.at(index);
+        const isFenced = before !== undefined && keysIn(before).join() === keysIn(now).join();
+        return isFenced ? [...keysIn(now), ...unfence(before, now)] : now;
+      });
+      const root = present.root.filter((rule) => !memberPermissions(server, name).includes(rule));
+      return setUser(name, [...unfence(saved.root, root), ...replacing(selectors)]);
     });
 }
 
@@ -105,20 +132,28 @@ function saveUser({ login }: SourceServer, name: string, rules: Args): Args {
   return setUser(SAVED_PREFIX + name, ['reset', ...(name === login ? rules : withoutLogin(rules))]);
 }
 
-function restrictions({ info, isManaged }: SourceServer, name: string, rules: Args): Args {
-  // Before Redis 7.0 a script may write although replicas are missing.
-  const denied = ['-@read', ...(isOldRedis(info) ? ['-eval', '-evalsha'] : [])];
-  const restrict = (granted: Args): Args => {
-    const kept = granted.includes('&*')
-      ? SYSTEM_CHANNELS
-      : granted.filter((rule) => SYSTEM_CHANNEL.test(rule));
-    return [...(granted.some(isChannelRule) ? ['resetchannels', ...kept] : []), ...denied];
-  };
+function restrictions(server: SourceServer, name: string, rules: Args): Args {
+  const restrict = (granted: Args): Args => [
+    ...(granted.some(isChannelRule) ? ['resetchannels', ...keptChannels(granted)] : []),
+    ...deniedByFence(isOldRedis(server.info)),
+  ];
   const { root, selectors } = splitRules(rules);
-  // The members require these permissions for their backups.
-  const needed =
-    isManaged && name === 'default' && info.get('cluster_enabled') === '1' ? ['+dump', '+pexpiretime'] : [];
-  return [...restrict(root), ...needed, ...replacing(selectors.map((each) => [...each, ...restrict(each)]))];
+  return [
+    ...restrict(root),
+    ...memberPermissions(server, name),
+    ...replacing(selectors.map((each) => [...each, ...restrict(each)])),
+  ];
+}
+
+function keptChannels(granted: Args): Args {
+  return granted.includes('&*') ? SYSTEM_CHANNELS : granted.filter((rule) => SYSTEM_CHANNEL.test(rule));
+}
+
+/** The members require these permissions for their backups. */
+function memberPermissions({ info, isManaged }: SourceServer, name: string): Args {
+  return isManaged && name === 'default' && info.get('cluster_enabled') === '1'
+    ? ['+dump', '+pexpiretime']
+    : [];
 }
 
 /** ACL LIST has the selectors last, each in parentheses. */

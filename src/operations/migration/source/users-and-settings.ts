@@ -6,7 +6,8 @@ import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/
 import type { Directive } from '../../../base/config/directive.js';
 import { isRoleRule } from '../../../base/config/unsupported-directives.js';
 import { pushAll } from '../../../base/platform/arrays.js';
-import { parseUsers, unfencedUsers } from './read-fence.js';
+import { printable } from '../../../client/printable-text.js';
+import { isChannelRule, parseUsers, unfencedUsers } from './read-fence.js';
 
 /**
  * The settings that are copied, because they change what commands do or what clients may send. The others depend on the machine, and the
@@ -44,6 +45,7 @@ const REPORTED_SETTINGS = [
   'zset-max-listpack-value',
 ] as const;
 
+const UNRESTRICTED = ['~*', '&*', '+@all'];
 const UNREADABLE = 'of the source could not be read';
 const UNSUPPORTED = 'which Vedette does not support';
 
@@ -96,7 +98,7 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
   for (const [name, rules] of unfencedUsers(parseUsers(reply))) {
     const role = rules.find(isRoleRule);
     // Redis 6.0 has no rules for channels.
-    const channels = rules.some((rule) => /^(&|resetchannels$|allchannels$)/.test(rule)) ? [] : ['&*'];
+    const channels = rules.some(isChannelRule) ? [] : ['&*'];
     if (name === 'default') pushAll(remarks, remarksOnDefault(rules, passwordHashes));
     else if (role !== undefined)
       remarks.push(
@@ -120,17 +122,31 @@ function remarksOnDefault(rules: readonly string[], passwordHashes: readonly str
     rules.some(
       (rule) => rule === 'nopass' || (rule.startsWith('#') && !passwordHashes.includes(rule.slice(1))),
     );
-  const isLimited =
-    rules.includes('off') ||
-    !rules.includes('~*') ||
-    !rules.includes('+@all') ||
-    rules.some((rule) => rule.startsWith('-'));
-  return [
-    ...(hasOtherLogin && rules.includes('on')
-      ? ["Clients of the user default need the group's password, which is not that of the source."]
-      : []),
-    ...(isLimited ? ['The user default has all permissions in the group, but fewer at the source.'] : []),
-  ];
+  return hasOtherLogin && rules.includes('on')
+    ? ["Clients of the user default need the group's password, which is not that of the source."]
+    : [];
+}
+
+/**
+ * Describes the restrictions of the source's user default that the target would drop, because that user is not copied; null if there are
+ * none.
+ * @param users the replies to ACL LIST
+ */
+export function wideningOfDefault(...users: [ofSource: Reply, ofTarget: Reply]): string | null {
+  const [ofSource, ofTarget] = users.map(permissionsOfDefault);
+  const isUnrestricted = ofSource.every((rule) => UNRESTRICTED.includes(rule)) && ofSource.length >= 3;
+  if (ofSource.length === 0 || isUnrestricted || String(ofSource.toSorted()) === String(ofTarget.toSorted()))
+    return null;
+  return `The source restricts its user default (${printable(ofSource.join(' '))}), and that user is not copied. Give it the same rules in the target with ACL SETUSER, or add --allow-wider-default.`;
+}
+
+/** Empty if the server does not list its users. */
+function permissionsOfDefault(users: Reply): string[] {
+  const rules = Array.isArray(users) ? unfencedUsers(parseUsers(users)).get('default') : undefined;
+  if (rules === undefined) return [];
+  // Redis 6.0 has no rules for channels.
+  const channels = rules.some(isChannelRule) ? [] : ['&*'];
+  return [...rules.filter((rule) => /^(off$|[-+~%&(])/.test(rule)), ...channels];
 }
 
 function settingsIn(reply: Reply): SourceAccess {

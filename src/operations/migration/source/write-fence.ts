@@ -5,6 +5,7 @@
  */
 import * as v from 'valibot';
 import { parseJson } from '../../../base/platform/json-schemas.js';
+import { printable } from '../../../client/printable-text.js';
 import { FENCE } from '../../../instance/administration/unsafe-config-values.js';
 import type { MigrationRecord } from '../../../instance/migration/migration-record.js';
 import type { Args } from '../../backup/taking/source-connections.js';
@@ -19,6 +20,8 @@ const DEFAULT_SETTINGS: WriteSettings = ['0', '10'];
 /** The maximum lag is irrelevant for a fence, so values from here on encode the id of its migration. */
 const MIN_MARK = 1_000_000;
 const MARK_HEX_DIGITS = 7;
+
+const GENERATED_FILE = /^\/(?:(?:var\/)?run|dev\/shm|opt\/bitnami|nix\/store)\//;
 
 const formerShape = v.record(v.string(), v.strictTuple([v.string(), v.string()]));
 
@@ -38,6 +41,20 @@ export function unfenceCommands(server: SourceServer, former: FormerSettings): A
 /** The commands that write the current settings and users to the configuration files. */
 export function saveCommands({ isManaged, hasAclFile, users }: SourceServer): Args[] {
   return isManaged ? [] : [['CONFIG', 'REWRITE'], ...(hasAclFile && users !== null ? [['ACL', 'SAVE']] : [])];
+}
+
+/** Why a restart may undo CONFIG REWRITE at this server; null if nothing suggests that. A server does not show how it was started. */
+export function doubtAboutRestart(server: SourceServer): string | null {
+  const { name, info, isManaged, settings } = server;
+  const file = info.get('config_file') ?? '';
+  if (isManaged || file === '') return null;
+  const doubt = (sign: string): string => `A restart may remove the fence of ${name}, because ${sign}.`;
+  if (info.get('process_id') === '1')
+    return doubt('it runs in a container, whose configuration is usually generated at each start');
+  if (GENERATED_FILE.test(file)) return doubt(`${printable(file)} is usually generated at each start`);
+  return settings === null || settings[0] === '0' || isFenced(server)
+    ? null
+    : doubt('its min-replicas-to-write may come from its command line, which overrides the file');
 }
 
 /** Before Redis 7.0 a script may write although replicas are missing. Only an ACL prevents that. */

@@ -8,7 +8,7 @@ import type { MigrationRecord } from '../../../instance/migration/migration-reco
 import { accessRevisionOf } from '../../backup/taking/acl-and-config-reader.js';
 import type { MigrationContext } from '../context.js';
 import { unavailable } from '../errors.js';
-import { accessOfSource, isGap, SOURCE_QUERIES } from '../source/users-and-settings.js';
+import { accessOfSource, isGap, SOURCE_QUERIES, wideningOfDefault } from '../source/users-and-settings.js';
 import { releaseOf } from '../source/legacy-redis-versions.js';
 import { withoutUnknownRules } from './unsupported-acl-rules.js';
 import type { TargetMigrationState } from './target-migration-state.js';
@@ -26,6 +26,8 @@ export interface AccessPlan {
   readonly remarks: readonly string[];
   /** The remarks about users and settings in which the target may differ from the source. */
   readonly gaps: readonly string[];
+  /** Describes the restrictions of the source's user default that the target lacks; null if there are none. */
+  readonly widening: string | null;
   /** The target syncs each write, and the source does not. */
   readonly addsSyncs: boolean;
 }
@@ -85,6 +87,7 @@ export async function planAccess(
       .map((subject) => [subject, wanted.get(subject) ?? null]),
     remarks: [...ofSource, ...ofKept],
     gaps: [...ofSource.filter(isGap), ...ofKept],
+    widening: replies.map(([users]) => wideningOfDefault(users, ofTarget[0])).find(Boolean) ?? null,
     addsSyncs: syncsEachWrite(ofTarget[1]) === true && syncsEachWrite(replies[0][1]) === false,
   };
 }
