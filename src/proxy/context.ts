@@ -1,16 +1,17 @@
-/** The objects that the components of one proxy share. */
+/** The objects that the components of one proxy share. The source of a migration has a copy with its own network and login. */
 import type { Credentials } from '../client/credentials.js';
 import type { Logger } from '../base/log/logger.js';
 import type { Knobs } from '../base/platform/tuning-constants.js';
 import type { Platform } from '../base/platform/platform.js';
 import type { OversizedCommands } from './cluster/oversized-commands.js';
 import type { ProxyCounters } from './counters.js';
+import type { Forwarding } from './forwarding/forwarding.js';
 import type { MemoryAccount } from './framing/byte-queue.js';
 import type { BackgroundWorkPacer } from './links/background-work-pacer.js';
 import type { InputQueue } from './input-throttle.js';
 import type { ScriptStore } from './script-store.js';
 import type { LinkPool } from './servers/link-pool.js';
-import type { ServerIncarnation } from './servers/monitored-server.js';
+import type { MonitoredServer, ServerIncarnation } from './servers/monitored-server.js';
 import type { CompleteSettings } from './settings.js';
 import type { TrackingPeer } from './state/client-tracking.js';
 import type { LatencyHistogram } from './latencies.js';
@@ -46,6 +47,11 @@ export interface ProxyContext {
   /** Why no master can be expected without an operator; null while one can. */
   outage: string | null;
   readonly incarnationsWithoutSessions: WeakSet<ServerIncarnation>;
+  /** Null in a proxy that cannot forward to the source of a migration. */
+  forwarding: Forwarding | null;
+  readonly isSource: boolean;
+  /** The master of this side whose data the migration has copied to the other side; null if it has not. */
+  copiedMaster: MonitoredServer | null;
 }
 
 /** Whether this many bytes exceed what the proxy keeps for a client in one buffer. */

@@ -15,6 +15,7 @@ import type { ProxyContext, ProxyPlatform } from './context.js';
 import { newCounters, type ProxyCounters } from './counters.js';
 import type { ProxyError } from './errors.js';
 import { FailureLog } from './failure-log.js';
+import { Forwarding } from './forwarding/forwarding.js';
 import { BackgroundWorkPacer } from './links/background-work-pacer.js';
 import { TOO_MANY_CLIENTS } from './proxy-replies.js';
 import { InputQueue } from './input-throttle.js';
@@ -44,8 +45,9 @@ export class Proxy {
 
   private readonly context: ProxyContext;
   private readonly failureLog: FailureLog;
-  /** The destination of the main port. */
   private servers: MasterRoute | ShardMap;
+  /** The destination of the main port. */
+  private mainRoute: Route | ShardMap;
   private readonly visibleIds = new ClientIdMapping();
   private replicaRoute: ReplicaRoute | null = null;
   private readonly clients = new Set<AcceptedClient>();
@@ -99,16 +101,36 @@ export class Proxy {
       busyAtMs: new Map(),
       outage: null,
       incarnationsWithoutSessions: new WeakSet(),
+      forwarding: null,
+      isSource: false,
+      copiedMaster: null,
     };
     this.failureLog = new FailureLog(this.counters, log);
     const sentinelPlatform = { timers: platform.timers, network: sentinelNetwork };
     this.servers =
       settings.cluster === undefined
         ? new MasterRoute(this.context, sentinelPlatform, this.pollIntervalMs, {
-            onChange: () => this.notifyClients(),
+            onChange: () => {
+              this.context.forwarding?.onGroupChange();
+              this.notifyClients();
+            },
+            onMigrationRoute: () => this.context.forwarding?.onGroupChange(),
             onMasterReport: (...report) => this.replicaRoute?.onMasterReport(...report),
           })
         : new ShardMap(this.context, settings.cluster, () => this.notifyClients());
+    if (settings.forwarding !== undefined && this.servers instanceof MasterRoute)
+      this.context.forwarding = new Forwarding(
+        this.context,
+        settings.forwarding,
+        this.servers,
+        this.pollIntervalMs,
+        {
+          onChange: () => this.notifyClients(),
+          usesSource: () =>
+            this.clients.values().some((client) => client instanceof ProxyClient && client.usesSource),
+        },
+      );
+    this.mainRoute = this.servers instanceof MasterRoute ? this.forwarded(this.servers) : this.servers;
   }
 
   /** The master that clients use; null while there is none. In a cluster it is that of slot 0, and null while any shard has none. */
@@ -152,7 +174,8 @@ export class Proxy {
     if (this.servers instanceof ShardMap) return void (this.servers.seeds = seeds);
     const waiting = [...this.clients].flatMap((client) => client.detach() ?? []);
     this.servers.stop();
-    this.servers = new ShardMap(this.context, seeds, () => this.notifyClients());
+    this.context.forwarding = null;
+    this.mainRoute = this.servers = new ShardMap(this.context, seeds, () => this.notifyClients());
     this.counters.connections -= waiting.length;
     for (const { connection, input } of waiting) {
       this.accept(connection, this.servers);
@@ -247,12 +270,17 @@ export class Proxy {
       : Math.min(POLL_INTERVAL_MS, Math.ceil(maxReplicaLagMs / 4));
   }
 
+  private forwarded(route: Route): Route {
+    return this.context.forwarding?.routeFor(route) ?? route;
+  }
+
   private wantedPorts(): Port[] {
-    const { servers, replicaRoute } = this;
+    const { servers } = this;
+    const replicaRoute = this.replicaRoute && this.forwarded(this.replicaRoute);
     const { host, port, replicaPort, socketPath, name } = this.context.settings;
     const main = {
       destination: servers instanceof ShardMap ? 'the cluster' : `the master of ${name}`,
-      accept: (connection: Connection) => this.accept(connection, this.servers),
+      accept: (connection: Connection) => this.accept(connection, this.mainRoute),
     };
     const ports: Port[] = [{ address: { host, port }, onBound: (bound) => (this.address = bound), ...main }];
     if (socketPath !== undefined) ports.push({ address: { path: socketPath }, ...main });
@@ -303,6 +331,7 @@ export class Proxy {
     this.context.links.tick();
     this.context.memory.pool?.tick();
     if (this.servers instanceof MasterRoute) this.servers.updateSearch();
+    this.context.forwarding?.tick();
     for (const client of this.clients) client.tick();
     this.failureLog.flush();
   }
@@ -317,6 +346,7 @@ export class Proxy {
     this.phase = 'stopped';
     for (const timer of this.timers) timer.cancel();
     this.replicaRoute?.stop();
+    this.context.forwarding?.stop();
     this.servers.stop();
     this.context.links.close();
     this.failureLog.flush();

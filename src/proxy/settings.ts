@@ -2,6 +2,7 @@
 import type { AddressMap, HostAndPort } from '../client/address.js';
 import type { Password } from '../client/credentials.js';
 import { DEFAULT_KNOBS, type Knobs } from '../base/platform/tuning-constants.js';
+import type { Network } from '../base/platform/platform.js';
 import type { TlsServerSettings } from '../base/platform/tls.js';
 
 /** The documented settings of a proxy. Names and passwords are text, and are sent as UTF-8. */
@@ -47,7 +48,18 @@ export interface ProxyBasics {
   readonly closeSubscribers?: boolean;
 }
 
+/** How a proxy reaches the source of a migration. */
+export interface ForwardingSettings {
+  readonly plainNetwork: Network;
+  /** Null if the proxy has no TLS settings. */
+  readonly tlsNetwork: Network | null;
+  readonly username?: string;
+  readonly password: Password;
+}
+
 export interface ProxySettings extends ProxyBasics {
+  /** Lets the group's master send the clients to the source of a migration. Not for a cluster. */
+  readonly forwarding?: ForwardingSettings;
   /** A Unix socket that leads where `port` does, always without TLS. Default: none. */
   readonly socketPath?: string;
   /** Makes both ports TLS ports. It is called for each connection, so that the next one has a renewed certificate. */

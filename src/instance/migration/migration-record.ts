@@ -27,7 +27,7 @@ export type Phase = '' | 'importing' | 'complete' | 'exporting' | 'releasing' | 
 export type RetentionStage = '' | 'saving' | 'saved' | 'restoring' | 'discarding';
 
 /**
- * The server acts on `phase`, `failure` and the fields that {@link isInheritedRecord} reads. It only stores, compares and shows the other
+ * The server acts on `phase`, `failure` and the fields that {@link isInheritedRecord} and route-publisher.ts read. It only stores, compares and shows the other
  * fields.
  */
 export interface MigrationRecord {
@@ -78,6 +78,12 @@ export interface MigrationRecord {
   readonly refilled?: string;
   /** A random id of the running cutover or rollback. */
   readonly operation?: string;
+  /** A random id of the last cutover that was undone. */
+  readonly undone?: string;
+  /** As JSON: how the proxies reach the source. Set by the step `forward`. */
+  readonly forwardsTo?: string;
+  /** Set while the proxies only test their connections to the source. */
+  readonly trial?: string;
   /** As JSON: the source's settings before the fence, and the users and settings that were copied. */
   readonly former?: string;
   readonly subjects?: string;
@@ -99,6 +105,11 @@ export function parseRecord(json: string): MigrationRecord | null {
 
 export function refusesClients({ phase = '' }: MigrationRecord): boolean {
   return phase !== '' && phase !== 'complete';
+}
+
+/** Whether the proxies send their clients to the source while the target is closed. */
+export function isForwarding({ forwardsTo, trial }: MigrationRecord): boolean {
+  return forwardsTo !== undefined && trial === undefined;
 }
 
 /**

@@ -3,6 +3,7 @@
  * and snapshots. So after any failover or restart it describes exactly the data that the server has.
  */
 import { encodeCommands } from '../../base/resp/command-writer.js';
+import { FORWARDED_ERROR } from '../../base/resp/migration-route.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
 import { KEEPS_EXPIRED_FIELD, MIGRATION_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
@@ -16,6 +17,7 @@ import type { Replication } from '../../replication/replication.js';
 import { applyBatch } from './write-batch.js';
 import {
   cleared,
+  isForwarding,
   isInheritedRecord,
   MIGRATION_COMMAND,
   parseRecord,
@@ -24,6 +26,7 @@ import {
 } from './migration-record.js';
 import { ClosedTargetGate } from './closed-target-gate.js';
 import { IncompleteRestoreGate } from './incomplete-restore-gate.js';
+import { routeOf, RoutePublisher } from './route-publisher.js';
 import { Sweep, SWEEP_ACTIONS } from './previous-import-keys.js';
 
 const IMPORTING_ERROR =
@@ -37,6 +40,7 @@ export class MigrationTarget {
   record: MigrationRecord = {};
   private readonly gate: ClosedTargetGate;
   private readonly restores: IncompleteRestoreGate;
+  private readonly routes = new RoutePublisher();
   private applier: Client | null = null;
   /**
    * The sweep over the keys that is in progress, with the arguments of its command. Any other change of the record or the data aborts it.
@@ -56,7 +60,9 @@ export class MigrationTarget {
     );
     server.commands.registerUnlisted(this.commandSpec());
     // The gate is checked again at each tick, because the member sets the dataset's id only after the data are loaded.
-    server.cronTasks.push(() => server.isMigrating && this.updateGate());
+    server.cronTasks.push(
+      () => (server.isMigrating || this.record.forwardsTo !== undefined) && this.updateGate(),
+    );
     server.info.add(INFO_ORDER.migration, {
       name: 'migration',
       title: 'Migration',
@@ -66,6 +72,7 @@ export class MigrationTarget {
       write: (info) => {
         for (const name of ['phase', 'source', 'failure'] as const)
           info.field(`migration_${name}`, this.record[name] ?? '');
+        info.field('migration_forwarding', this.isOwner && isForwarding(this.record));
       },
     });
     replication.onMigrationRecord = (request, isLive) => {
@@ -96,6 +103,7 @@ export class MigrationTarget {
   }
 
   private get refusalText(): string {
+    if (this.isOwner && isForwarding(this.record)) return FORWARDED_ERROR;
     return this.record.phase === 'importing' ? IMPORTING_ERROR : ROLLED_BACK_ERROR;
   }
 
@@ -103,6 +111,12 @@ export class MigrationTarget {
     const { restores } = this.record;
     const record = this.isInherited ? (restores === undefined ? {} : { restores }) : this.record;
     return { keys: String(this.server.keyspace.size), ...record };
+  }
+
+  /** A clone of the target must not forward its clients, because the source is in production. */
+  private get isOwner(): boolean {
+    const datasetId = this.server.administration?.datasetId ?? null;
+    return datasetId === null || datasetId === this.record.owner;
   }
 
   private get isInherited(): boolean {
@@ -124,6 +138,7 @@ export class MigrationTarget {
       subcommands: [
         this.restores.commandSpec(),
         this.gate.commandSpec(),
+        ...this.routes.commandSpecs(),
         {
           name: 'state',
           summary: 'Returns the record of the migration.',
@@ -255,6 +270,7 @@ export class MigrationTarget {
   private updateGate(): void {
     const { server } = this;
     const isClosed = refusesClients(this.record) && !this.isInherited;
+    this.routes.publish(this.isOwner ? routeOf(this.record) : null);
     if (server.isMigrating === isClosed) return;
     server.isMigrating = isClosed;
     server.keyspace.expiryPaused = server.isMigrating || server.pause.isActive;

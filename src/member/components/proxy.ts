@@ -84,6 +84,7 @@ export function createGroupProxy(
     limits = UNLIMITED_PROCESS,
     proxy,
     username: aclUser,
+    passwords,
   }: AccessSettings,
   self: MemberName,
   users: ProxyLogins,
@@ -135,6 +136,12 @@ export function createGroupProxy(
       // The members replicate changes of group-wide users and settings. A per-machine directive is still sent to each node.
       isPropagatedByNodes: (args) =>
         groupWideShare(toLowerAscii(args.slice(0, 2).join('|')), () => args.slice(2)) === 'all',
+      forwarding: {
+        plainNetwork: machine.platform.network,
+        tlsNetwork: machine.network === machine.platform.network ? null : machine.network,
+        username: aclUser,
+        password: () => passwords().at(0),
+      },
       renewLogin: (login) => users.renewedLogin(login),
       // Protected mode is not needed, because a group without a password listens only on loopback, and any other group is open to clients
       // only on request.

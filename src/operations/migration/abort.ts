@@ -1,5 +1,11 @@
-/** The step `abort`: deletes the copy in a target that does not serve, and makes it an ordinary empty group. */
-import { cleared, refusesClients, type MigrationRecord } from '../../instance/migration/migration-record.js';
+/** The step `abort`: deletes the copy in a target that does not serve, and makes it an ordinary empty group. While its proxies forward it stays closed instead, because their clients would see the empty dataset. */
+import {
+  cleared,
+  ID_LENGTH,
+  isForwarding,
+  refusesClients,
+  type MigrationRecord,
+} from '../../instance/migration/migration-record.js';
 import { counted } from '../../base/text/format.js';
 import { retrying, type MigrationContext, type TargetContext } from './context.js';
 import { asMigrationError, refuse } from './errors.js';
@@ -14,17 +20,20 @@ import { isCompleteCopy, TargetMigrationState } from './target/target-migration-
 
 const DISCARD = 'To delete its data, and lose the writes that only it has, add --discard-copy.';
 
+const ABOUT_THE_COPY = /^(?!(subjects|source|topology|identity|dataset|target|owner|forwardsTo)$)/;
+
 export type SourceOpener = (record: MigrationRecord) => Promise<MigrationSide>;
 
 /**
  * @param openSource null if the operator discards the copy regardless of what the source has
+ * @returns whether the proxies still forward
  * @throws MigrationError
  */
 export async function abort(
   context: TargetContext,
   confirm: Confirm,
   openSource: SourceOpener | null,
-): Promise<void> {
+): Promise<boolean> {
   const state = await retrying(context, () => TargetMigrationState.read(context.target));
   const { phase, operation } = state.first;
   if (phase === undefined) refuse('The target has no migration.');
@@ -44,8 +53,17 @@ export async function abort(
   );
   // Updating the first shard rules out a cutover. It keeps its record until the end, so that the step can be repeated.
   await state.update(0, { phase: 'rolled-back', aborted: '1' });
-  for (const [shard, record] of [...state.records.entries()].toReversed())
-    if (refusesClients(record)) await state.update(shard, cleared(record), {}, EMPTYING);
+  const forwards = isForwarding(state.first) && state.first.owner === state.owner.owner;
+  const id = context.platform.random.hex(ID_LENGTH);
+  for (const [shard, record] of [...state.records.entries()].toReversed()) {
+    const changes: MigrationRecord = forwards
+      ? { ...cleared(record, ABOUT_THE_COPY), phase: 'importing', id, undone: id }
+      : cleared(record);
+    // The condition keeps a concurrent `forward` from being switched off.
+    if (refusesClients(record))
+      await state.update(shard, changes, { forwardsTo: record.forwardsTo ?? '' }, EMPTYING);
+  }
+  return forwards;
 }
 
 async function protectLastCopy(

@@ -1,9 +1,15 @@
 /**
- * The step `cutover`: fence the source, wait for its last write, open the target. Opening the first shard is the commit. Before
+ * The step `cutover`: let the proxies hold their commands, fence the source, wait for its last write, open the target. Opening the first shard is the commit. Before
  * it a failure removes the fence again, and after it a repetition only opens the other shards.
  */
 import { formatAddress } from '../../client/address.js';
-import { cleared, ID_LENGTH, type MigrationRecord } from '../../instance/migration/migration-record.js';
+import { listed } from '../../base/text/format.js';
+import {
+  cleared,
+  ID_LENGTH,
+  isForwarding,
+  type MigrationRecord,
+} from '../../instance/migration/migration-record.js';
 import { memoryError } from './checking/target-memory-capacity.js';
 import { INCOMPLETE_SOURCE } from './checking/preflight-rules.js';
 import { retrying, type MigrationContext } from './context.js';
@@ -32,6 +38,8 @@ import { hasMigrationFence, isFenced } from './source/write-fence.js';
 import { describeProblems, type Inventory, type SourceServer } from './source/server-inventory.js';
 import { AclUserRollback } from './source/acl-user-rollback.js';
 import { dismissWaitingClients } from './source/disconnect-blocked-clients.js';
+import { directClientsOf, type DirectClients } from './source/direct-clients.js';
+import { awaitProxies } from './target/proxy-reports.js';
 import { writeCounters } from './source/write-counters.js';
 import { copyAccess, planAccess } from './target/acl-and-config-copy.js';
 import { catchUp } from './target/replication-catch-up.js';
@@ -44,6 +52,9 @@ import { expectEqual } from './verifying/difference-messages.js';
 
 /** The source is only fenced when the target catches up this quickly, because writes pause for about as long. */
 const LAG_LIMIT_MS = 500;
+
+/** A proxy that has not left the source by then meets the fence instead. */
+const HOLD_LIMIT_MS = 500;
 
 const START_AGAIN = 'If the source is right, delete the copy with `vedette migrate abort`, and start again.';
 const COPY_AGAIN = 'Stop the writers, and run `vedette migrate copy` again.';
@@ -61,6 +72,10 @@ export interface CutoverOptions extends FenceOptions {
 export interface CutoverResult extends FenceReport {
   /** The time in which neither side accepted writes; null if that began before this run. */
   readonly pauseMs: number | null;
+  /** Whether the proxies have moved their clients from the source to the target. */
+  readonly wasForwarding: boolean;
+  /** The applications that were connected to the source itself when it was fenced; null if that is unknown. */
+  readonly directClients: readonly DirectClients[] | null;
 }
 
 export class Cutover {
@@ -70,6 +85,7 @@ export class Cutover {
   private following: Promise<unknown> | null = null;
   private followerError: MigrationError | null = null;
   private fencedAtMs: number | null = null;
+  private directClients: readonly DirectClients[] | null = null;
   private mayBeFenced = false;
   private report = NO_FENCE;
   private fenced: readonly SourceServer[] = [];
@@ -105,7 +121,8 @@ export class Cutover {
           event: 'warning',
           text: `Blocked clients may go on waiting at ${describeProblems(problems)}. Restart them.`,
         });
-      return { pauseMs, ...this.report };
+      const wasForwarding = isForwarding(state.first) && phase !== 'complete';
+      return { pauseMs, wasForwarding, directClients: this.directClients, ...this.report };
     } finally {
       this.ending.abort();
       await this.following;
@@ -159,6 +176,8 @@ export class Cutover {
     expectCompleteCopy(state);
     if (state.first.scanned !== undefined && !options.areWritersStopped)
       refuse('A copy by SCAN receives no later writes. Keep the writers stopped, and add --writers-stopped.');
+    if (isForwarding(state.first) && options.areWritersStopped)
+      refuse('The proxies forward to the source, so it needs its fence. Leave out --writers-stopped.');
     if (state.first.scanned !== undefined && state.hasRetainedKeys) refuse(INCOMPLETE_SCAN);
     const widening = options.allowsWiderDefault === true ? null : (await planAccess(context, state)).widening;
     if (widening !== null) refuse(widening);
@@ -191,10 +210,12 @@ export class Cutover {
     expectNoOpenSlot(present);
     const begun = { operation, users: await AclUserRollback.digests(context, before), ...before.owner };
     this.mayBeFenced = true;
-    if (options.areWritersStopped) await before.update(0, begun);
-    else {
-      this.fencedAtMs ??= context.platform.clock.monotonicMs();
-      this.report = await setFence(context, before, present, begun);
+    if (!options.areWritersStopped) this.fencedAtMs ??= context.platform.clock.monotonicMs();
+    await before.update(0, begun);
+    if (isForwarding(before.first)) await this.awaitHold(before);
+    this.directClients ??= await directClientsOf(context.source.servers, present.servers);
+    if (!options.areWritersStopped) {
+      this.report = await setFence(context, before, present);
       this.fenced = present.servers;
       if (options.allowsWeakFence !== true)
         refuseWeakFence(present, this.report.unsaved, this.report.scriptable);
@@ -217,6 +238,18 @@ export class Cutover {
       refuse('A client still writes to the source. Stop it, and run the cutover again.');
     this.expectNoOtherOperation(state, operation);
     await state.open({ quiet: this.counters ?? '' });
+  }
+
+  /** The recorded operation makes the proxies hold new commands. Each reports when those in flight have their replies. */
+  private async awaitHold(state: TargetMigrationState): Promise<void> {
+    const { pending } = await awaitProxies(this.context, state, HOLD_LIMIT_MS, ({ usesSource }) =>
+      usesSource ? 'it has commands in flight' : null,
+    );
+    if (pending.length > 0)
+      this.context.onEvent({
+        event: 'warning',
+        text: `These proxies have not left the source, and follow when they meet its fence: ${listed(pending, 5)}.`,
+      });
   }
 
   /** Repeats a cutover after its commit, or to cancel an uncommitted rollback. A restart may have removed the fence. */
@@ -242,6 +275,7 @@ export class Cutover {
           text: `${name} had no fence. The target lacks any writes that it has accepted since the cutover.`,
         });
       this.fenced = inventory.servers;
+      this.directClients = await directClientsOf(context.source.servers, inventory.servers);
       const wasOpen = !new IndependentKeyCount(inventory).masters.every(isFenced);
       this.report = await setFence(context, state, inventory, {
         operation,

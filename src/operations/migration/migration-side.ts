@@ -5,6 +5,7 @@ import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { InfoFields } from '../../client/info.js';
 import { REVISION_SECTION } from '../../instance/administration/acl-and-config-origins.js';
+import type { MemberList } from '../../member/model/member-list.js';
 import { TargetLink } from '../backup/restoring/target-link.js';
 import { findMasters, type Masters, type Source } from '../backup/taking/source-masters.js';
 import { isNode, type ServerState } from '../backup/taking/server-state.js';
@@ -55,6 +56,9 @@ export interface SideHints {
   readonly gap?: string;
   /** The operator accepts that reading the side makes it evict keys. */
   readonly allowsEviction?: boolean;
+  readonly hasTls?: boolean;
+  /** The list of the side's members, if it is a group of `vedette serve`. */
+  readonly members?: MemberList;
 }
 
 export class MigrationSide {

@@ -2,7 +2,7 @@
 import { formatAddress } from '../../client/address.js';
 import { rangesOf } from '../../client/cluster-nodes.js';
 import type { Reply } from '../../client/reply.js';
-import type { MigrationRecord } from '../../instance/migration/migration-record.js';
+import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/migration-record.js';
 import { retrying, type MigrationContext } from './context.js';
 import { refuse, unavailable } from './errors.js';
 import type { MigrationSide } from './migration-side.js';
@@ -258,7 +258,7 @@ export function undoCutover(context: MigrationContext, operation: string): Promi
       return false;
     await state.update(0, { operation: UNDOING });
     await removeFence(context, state);
-    await state.update(0, { operation: '' });
+    await state.update(0, { operation: '', undone: context.platform.random.hex(ID_LENGTH) });
     return true;
   });
 }

@@ -81,6 +81,10 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     this.upstream = new Upstream(this.clientContext, this);
   }
 
+  get usesSource(): boolean {
+    return this.upstream.activeLink?.link.server.context.isSource === true;
+  }
+
   onInput(chunk: Buffer): void {
     if (this.isClosed) return;
     const { queue, upstream } = this;

@@ -16,7 +16,7 @@ const DISCARDED = /^(?:-(?:EXECABORT Transaction discarded because of: -?)?|![0-
 const DEMOTED =
   /^(?:READONLY (?:You can't write against a read only|Can not run script with write flag on readonly) |REDIRECT |MASTERDOWN Link with MASTER is down|NOTLEADING This server is not the master any more|UNBLOCKED force unblock from blocking operation, instance state changed)/;
 const TEMPORARY_ERRORS =
-  /^(?:LOADING (?:\w+ is loading the dataset in memory|This member has not got )|NOTLEADING This server cannot |NOREPLICAS Not enough (?:good )?replicas to |MISCONF (?:Errors writing|An fsync|\w+ is configured))/;
+  /^(?:LOADING (?:\w+ is loading the dataset in memory|This member has not got )|MIGRATING This server is closed\. |NOTLEADING This server cannot |NOREPLICAS Not enough (?:good )?replicas to |MISCONF (?:Errors writing|An fsync|\w+ is configured))/;
 const READ_ONLY_SCRIPT = /^(?:evalsha|fcall)_ro$/i;
 
 /** The refusal that the text of a reply names. For a script the text is no proof; see {@link RefusalClassifier}. */

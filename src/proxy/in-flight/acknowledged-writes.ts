@@ -60,6 +60,12 @@ export class AcknowledgedWrites {
   verifyAt(master: Master, callback: (hasWrites: boolean) => void): void {
     const { server, incarnation } = this;
     if (server === null || incarnation === null || incarnation === master.incarnation) return callback(true);
+    // The other side of a migration has exactly the writes of the master that was copied.
+    if (server.context !== master.server.context) {
+      const { copiedMaster } = server.context;
+      if (copiedMaster === null) return callback(false);
+      return this.verifyAt({ server: copiedMaster, incarnation: copiedMaster.incarnation }, callback);
+    }
     const decide = (): void => {
       this.tick();
       const hasWrites =

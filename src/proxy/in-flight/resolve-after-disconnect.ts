@@ -11,6 +11,7 @@ import {
   type RefusalClassifier,
 } from '../commands/retryable-errors.js';
 import { replyModeIn } from '../commands/reply-mode.js';
+import { mayComeFromFence } from '../forwarding/fence-errors.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { beginningOf } from '../framing/reply-scanner.js';
 import { NOT_KEPT, NOT_REPEATED, OK, OUTCOME_UNKNOWN, TRANSACTION_NOT_REPEATED } from '../proxy-replies.js';
@@ -37,6 +38,8 @@ export interface LostLink {
   /** Whether the link's server marked the refusals of scripts. */
   readonly marksRefusals: boolean;
   readonly blame: Blame | null;
+  /** For a link to the source of a migration: how many routes the proxy had seen when it was opened. Otherwise null. */
+  readonly migrationRouteCount: number | null;
 }
 
 /** A master's report on the session that carried the commands. */
@@ -123,7 +126,8 @@ function changesIdentity(kind: Kind): boolean {
   return kind === Kind.Login || kind === Kind.Select || kind === Kind.Reset || kind === Kind.Http;
 }
 
-function commandsInFlight({ queue, state, refusals }: ClientContext, evidence: Evidence): CommandInFlight[] {
+function commandsInFlight(clientContext: ClientContext, evidence: Evidence): CommandInFlight[] {
+  const { queue, state, refusals } = clientContext;
   const { link, session, nextIncarnation } = evidence;
   // If the server has named no command, commands are blamed only if its incarnation has ended.
   const blame =
@@ -147,7 +151,7 @@ function commandsInFlight({ queue, state, refusals }: ClientContext, evidence: E
     let outcome: KnownOutcome;
     if (queue.settled.has(number)) outcome = { is: 'settled' };
     else if (link?.discarded.has(number) === true) outcome = { is: 'repeatable' };
-    else outcome = outcomeOf(sent, evidence, refusals);
+    else outcome = outcomeAtFence(sent, link, clientContext) ?? outcomeOf(sent, evidence, refusals);
     if (kind === Kind.Exec && hasFailedTransaction && outcome.is === 'unknown')
       outcome = { is: 'repeatable' };
     if (endsTransaction(kind)) hasFailedTransaction = false;
@@ -175,6 +179,19 @@ interface SentCommand {
   readonly isScript: boolean;
   /** Whether all effects of the command are replicated. Those of an EXEC are the effects of its transaction. */
   readonly isReplicated: boolean;
+}
+
+/** Null unless the command has got an error that the fence of a migration may have caused. */
+function outcomeAtFence(
+  { number, kind, command }: SentCommand,
+  link: LostLink | null,
+  { context, refusals }: ClientContext,
+): KnownOutcome | null {
+  if (link === null || link.migrationRouteCount === null) return null;
+  const reply = link.replies.get(number);
+  if (reply === undefined || !mayComeFromFence(kind, command, reply, refusals)) return null;
+  if (link.migrationRouteCount !== context.forwarding?.changeCount) return { is: 'refused', reply };
+  return refusalOf(reply) === null ? { is: 'answered', reply } : null;
 }
 
 function outcomeOf(

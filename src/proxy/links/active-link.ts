@@ -22,6 +22,7 @@ export class ActiveLink {
   readonly inspector: LinkStatusQuery;
   readonly watch: LinkLivenessMonitor;
   private hasCheckedLogin = false;
+  private readonly migrationRouteCount: number | null;
 
   constructor(
     private readonly clientContext: ClientContext,
@@ -30,6 +31,7 @@ export class ActiveLink {
     owner: ActiveLinkOwner,
   ) {
     const { context } = clientContext;
+    this.migrationRouteCount = server.context.isSource ? (context.forwarding?.changeCount ?? null) : null;
     const events: RouterEvents = {
       translateReply: (reply) => this.sender.translateReply(reply),
       onRejected: (reply) => owner.onRejected(reply),
@@ -148,6 +150,7 @@ export class ActiveLink {
       discarded: this.sender.discarded,
       marksRefusals: this.session.marksRefusals,
       blame,
+      migrationRouteCount: this.migrationRouteCount,
     };
   }
 }

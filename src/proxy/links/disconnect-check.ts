@@ -29,7 +29,15 @@ export class DisconnectCheck {
     if (this.clientContext.route.verdictOn(server) === 'leave') return this.end(null);
     if (this.phase !== 'waiting') return;
     this.phase = 'asking';
-    server.recheck(() => this.onRole());
+    const { forwarding } = this.clientContext.context;
+    if (forwarding === null || !this.activeLink.link.reader.mayHaveMetFence)
+      return server.recheck(() => this.onRole());
+    // Only the group knows whether a migration has fenced the server.
+    forwarding.refresh((hasResponded) => {
+      if (this.phase === 'ended') return;
+      if (hasResponded) server.recheck(() => this.onRole());
+      else this.phase = 'waiting';
+    });
   }
 
   cancel(): void {

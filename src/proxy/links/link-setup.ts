@@ -57,6 +57,7 @@ export class LinkSetup {
 
   /** Ends with `onReady` of the owner, or with the end of the link. */
   start(): void {
+    this.session.dropUnlessOnSideOf(this.link.server);
     this.step(
       () => this.checkProtection(),
       () => this.logInAndRecover(),
@@ -179,7 +180,7 @@ export class LinkSetup {
   private logIn(): void {
     const { login } = this.clientContext.state;
     if (login !== null)
-      this.requireSuccess(['AUTH', ...(this.clientContext.context.settings.renewLogin?.(login) ?? login)]);
+      this.requireSuccess(['AUTH', ...(this.link.server.context.settings.renewLogin?.(login) ?? login)]);
   }
 
   /** Requests the server's notices about slow commands. No step waits for the reply, so a new client loses no round trip. */

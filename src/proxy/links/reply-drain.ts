@@ -33,7 +33,9 @@ export class ReplyDrain {
     const nowMs = context.platform.clock.monotonicMs();
     // The interrupt is repeated, because the command may not have reached the server yet.
     if (blockedKind === Kind.BlockingWrite) activeLink.interrupt();
-    if (queue.head !== this.head || this.client.isSlow) {
+    // During the switch of a migration the client has nowhere else to go, so it waits for its replies.
+    const isPatient = context.forwarding?.isHolding === true;
+    if (queue.head !== this.head || this.client.isSlow || isPatient) {
       this.head = queue.head;
       this.progressAtMs = nowMs;
     }
@@ -41,8 +43,8 @@ export class ReplyDrain {
     const isOnlyReading =
       blockedKind !== null && blockedKind !== Kind.BlockingWrite && queue.head + 1 === queue.sent;
     const { isSilent, lateForMs } = activeLink.link.server;
-    if (isOnlyReading || isSilent || lateForMs >= 0 || nowMs - this.progressAtMs > REPLY_TIMEOUT_MS)
-      activeLink.link.giveUp('the client has left it');
+    const isOverdue = isSilent || lateForMs >= 0 || nowMs - this.progressAtMs > REPLY_TIMEOUT_MS;
+    if (isOnlyReading || (isOverdue && !isPatient)) activeLink.link.giveUp('the client has left it');
   }
 
   cancel(): void {

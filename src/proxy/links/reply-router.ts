@@ -10,6 +10,7 @@ import {
   refusalOf,
 } from '../commands/retryable-errors.js';
 import { exceedsLimits } from '../context.js';
+import { mayComeFromFence } from '../forwarding/fence-errors.js';
 import type { ReplyOutput } from '../framing/output.js';
 import { beginningOf, errorTextOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';
 import type { RunningCommand } from '../in-flight/poison-commands.js';
@@ -58,6 +59,8 @@ export class ReplyRouter implements ReplyReader {
   refused: Refused | null = null;
   /** Whether the proxy has asked the server to end the client's blocking command. */
   hasInterrupted = false;
+  /** Whether the refusal may come from the fence of a migration. */
+  mayHaveMetFence = false;
   /** The command that the server last reported as running. It may have its reply by now. */
   running: RunningCommand | null = null;
   private readonly queue: CommandQueue;
@@ -233,6 +236,9 @@ export class ReplyRouter implements ReplyReader {
   private isRefusal(reply: Buffer): boolean {
     const { route, queue, state, refusals } = this.clientContext;
     const kind = queue.kindOf(queue.head);
+    this.mayHaveMetFence =
+      this.link.server.context.isSource && mayComeFromFence(kind, queue.bytesOf(queue.head), reply, refusals);
+    if (this.mayHaveMetFence) return true;
     if (
       this.hasInterrupted &&
       kind === Kind.BlockingWrite &&

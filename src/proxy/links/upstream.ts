@@ -452,12 +452,20 @@ export class Upstream implements ActiveLinkOwner, SetupOwner {
   }
 
   private connect(): void {
-    const { clientContext, preferred } = this;
-    const { route } = clientContext;
-    const server = preferred !== null && route.verdictOn(preferred) === 'use' ? preferred : route.choose();
+    const { clientContext } = this;
+    const server = this.nextServer();
     if (server === null) return;
     this.preferred = null;
     this.enter({ phase: 'preparing', activeLink: new ActiveLink(clientContext, this.session, server, this) });
+  }
+
+  private nextServer(): MonitoredServer | null {
+    const { preferred } = this;
+    const { route, context } = this.clientContext;
+    // Only the group knows the outcome of the commands in a session, even if a rollback has closed it since.
+    if (context.forwarding !== null && this.lost !== null && this.session.isInGroup)
+      return context.forwarding.group.choose();
+    return preferred !== null && route.verdictOn(preferred) === 'use' ? preferred : route.choose();
   }
 
   private dropLink(reason: string): void {

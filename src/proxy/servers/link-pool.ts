@@ -3,7 +3,6 @@
  * (src/base/multiplexing/). At any other server each is a socket.
  */
 import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
-import type { ProxyContext } from '../context.js';
 import { MultiplexedLink } from './multiplexed-link.js';
 import type { ServerIncarnation, MonitoredServer } from './monitored-server.js';
 
@@ -14,11 +13,11 @@ export class LinkPool {
 
   /** @param clientName the address that the server shows for this connection */
   connect(
-    context: ProxyContext,
     server: MonitoredServer,
     clientName: string,
     handler: ConnectionHandler,
   ): { readonly connection: Connection; readonly carrier: MultiplexedLink | null } {
+    const { context } = server;
     let link = this.newest.get(server.incarnation);
     if (!server.sharesLinks || link?.isRefused === true) {
       const connection = context.platform.network.connect(server.address, { writesDirectly: true }, handler);

@@ -40,6 +40,7 @@ const MAX_MEMBERS = 64;
 
 export interface MasterRouteOwner {
   onChange(): void;
+  onMigrationRoute?(): void;
   onMasterReport(
     server: MonitoredServer,
     report: RoleReport & { role: 'master' },
@@ -82,7 +83,7 @@ export class MasterRoute implements Route, ServerWatcher {
   private lastVerdict: ReturnType<Route['verdictOn']> = 'leave';
 
   constructor(
-    private readonly context: ProxyContext,
+    readonly context: ProxyContext,
     sentinelPlatform: ClientPlatform,
     private readonly pollIntervalMs: number,
     private readonly owner: MasterRouteOwner,
@@ -100,6 +101,11 @@ export class MasterRoute implements Route, ServerWatcher {
 
   get master(): HostAndPort | null {
     return this.verified()?.address ?? null;
+  }
+
+  /** The master, or the last one while there is none. */
+  get lastMaster(): MonitoredServer | null {
+    return this.lastUsed;
   }
 
   get isHolding(): boolean {
@@ -194,6 +200,15 @@ export class MasterRoute implements Route, ServerWatcher {
       this.returnToNamed(server);
     }
     this.update();
+  }
+
+  /** Only a proxy that can forward requests the route. */
+  get wantsMigrationRoute(): boolean {
+    return this.context.settings.forwarding !== undefined;
+  }
+
+  onMigrationRoute(server: MonitoredServer): void {
+    if (server === this.server) this.owner.onMigrationRoute?.();
   }
 
   doubts(server: MonitoredServer): boolean {

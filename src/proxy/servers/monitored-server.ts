@@ -12,6 +12,7 @@ import { MIN_PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-ve
 import { isNumericAddress } from '../../base/platform/ip-address.js';
 import type { Timer } from '../../base/platform/platform.js';
 import { BytesSet } from '../../base/resp/bytes-map.js';
+import { ROUTE_COMMAND, ROUTE_PUSH } from '../../base/resp/migration-route.js';
 import { PROBE_PADDING } from '../../base/resp/well-known-names.js';
 import { cursorTagFrom } from '../commands/scan-cursors.js';
 import type { ProxyContext } from '../context.js';
@@ -63,6 +64,9 @@ export interface ServerWatcher {
    */
   doubts?(server: MonitoredServer): boolean;
   onDisconnected(server: MonitoredServer): void;
+  readonly wantsMigrationRoute?: boolean;
+  /** The server has sent another {@link MonitoredServer.migrationRoute}. */
+  onMigrationRoute?(server: MonitoredServer): void;
 }
 
 export class MonitoredServer {
@@ -82,6 +86,8 @@ export class MonitoredServer {
   connectedAtMs = 0;
   /** Null if the server does not report a run id. */
   runId: string | null = null;
+  /** As JSON: where a migration wants the clients (forwarding/). Empty without forwarding. */
+  migrationRoute = '';
 
   private connection: ClientConnection | null = null;
   private poll: { readonly timer: Timer; readonly intervalMs: number } | null = null;
@@ -111,7 +117,7 @@ export class MonitoredServer {
   private readonly endedLinks = new Set<string>();
 
   constructor(
-    private readonly context: ProxyContext,
+    readonly context: ProxyContext,
     readonly address: HostAndPort,
     private readonly pollIntervalMs: number,
     private readonly watcher: ServerWatcher,
@@ -154,6 +160,20 @@ export class MonitoredServer {
   recheck(callback: () => void): void {
     this.waitingForNextCheck.push(callback);
     this.check();
+  }
+
+  /** Like {@link recheck}, after the server has got the scripts that have become known since it was connected. */
+  loadAllScripts(callback: () => void): void {
+    if (!this.hasAllScripts) this.isPrepared = false;
+    this.recheck(callback);
+  }
+
+  /** @param callback gets false if the server has not responded */
+  requestRoute(report: string | null, callback: (hasResponded: boolean) => void): void {
+    this.request([...ROUTE_COMMAND, ...(report === null ? [] : [report])], (reply) => {
+      if (reply !== null) this.setMigrationRoute(reply);
+      callback(reply !== null);
+    });
   }
 
   wake(): void {
@@ -318,6 +338,11 @@ export class MonitoredServer {
       acceptedTimeoutMs: REPLY_TIMEOUT_MS,
       callTimeoutMs: REPLY_TIMEOUT_MS,
       isServerBusy: () => this.isBusy,
+      handlePush: (reply) => {
+        const isPush = Array.isArray(reply) && reply[0] === ROUTE_PUSH;
+        if (isPush) this.setMigrationRoute(reply[1]);
+        return isPush;
+      },
     });
     connection.once('close', (error) => {
       if (this.isClosed) return;
@@ -368,6 +393,8 @@ export class MonitoredServer {
       this.updateMode(this.replication);
     });
     this.checkDataset(connection);
+    if (this.watcher.wantsMigrationRoute === true)
+      this.sendSetupCommand(connection, ROUTE_COMMAND, (reply) => this.setMigrationRoute(reply));
     this.sendSetupCommand(connection, ['SESSION', 'SHARES', String(FRAME_VERSION)], (reply) => {
       this.sharesLinks = reply === 'OK';
       if (reply instanceof ReplyError && reply.message.includes("'client|unblock'"))
@@ -375,6 +402,14 @@ export class MonitoredServer {
     });
     for (const name of this.endedLinks) this.unshare(name);
     this.loadScripts(connection, firstSources);
+  }
+
+  /** A server of an earlier release replies with an error, and has no route. */
+  private setMigrationRoute(reply: Reply): void {
+    const route = typeof reply === 'string' ? reply : '';
+    if (route === this.migrationRoute) return;
+    this.migrationRoute = route;
+    this.watcher.onMigrationRoute?.(this);
   }
 
   /** The protocol version is the minor release. A later server refuses this proxy's sessions and links itself. */

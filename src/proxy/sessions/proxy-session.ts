@@ -11,7 +11,7 @@ import { errorTextOf } from '../framing/reply-scanner.js';
 import type { SessionReport } from '../in-flight/resolve-after-disconnect.js';
 import type { CommandSequence } from '../links/command-sequence.js';
 import type { ServerLink } from '../links/server-link.js';
-import type { ServerIncarnation } from '../servers/monitored-server.js';
+import type { MonitoredServer, ServerIncarnation } from '../servers/monitored-server.js';
 import type { ClientContext } from '../state/client-context.js';
 import { parseOpening, parseOutcome } from './session-responses.js';
 import { matchOutcome, type Mismatch } from './stored-reply-verification.js';
@@ -31,6 +31,7 @@ type WritesVerdict = 'kept' | 'lost' | 'unknown';
 
 interface OpenedSession {
   readonly token: string;
+  readonly server: MonitoredServer;
   readonly incarnation: ServerIncarnation;
   readonly sequence: CommandSequence;
 }
@@ -149,7 +150,7 @@ export class ProxySession {
       return;
     }
     link.clientId = opening.clientId;
-    this.opened = { token: opening.token, incarnation: link.incarnation, sequence };
+    this.opened = { token: opening.token, server: link.server, incarnation: link.incarnation, sequence };
     this.phase = 'attached';
     this.admitsWrites = true;
     sequence.firstInQueue = this.confirmedEnd = queue.sent;
@@ -164,6 +165,16 @@ export class ProxySession {
   /** Whether a new master may lack writes that the client has got replies for. */
   get hasWrites(): boolean {
     return this.writes > 0;
+  }
+
+  /** Whether a session is open in the group, as opposed to the source of a migration. */
+  get isInGroup(): boolean {
+    return this.opened?.server.context.isSource === false;
+  }
+
+  /** Sessions are not copied by a migration, so the other side's "no such session" would turn known outcomes into unknown ones. */
+  dropUnlessOnSideOf({ context }: MonitoredServer): void {
+    if (this.opened !== null && this.opened.server.context !== context) this.reset();
   }
 
   /** Null without a session. */

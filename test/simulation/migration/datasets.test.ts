@@ -36,7 +36,7 @@ describe('a source that returns', () => {
     deployments.startSources(['s1']);
     call('s1', 'SET key:2 later');
     await run(null, 'follow');
-    expect(call('t1', 'MGET key:1 key:2')).toEqual(['last', 'later']);
+    expect(['key:1', 'key:2'].map((key) => deployments.dataAt(['t1']).get(key))).toEqual(['last', 'later']);
   });
 
   test('without its history, but with exactly the same data, needs no consent', async () => {

@@ -139,7 +139,7 @@ describe('a complete copy', () => {
   });
 
   test('is not deleted by an abort while the source is silent, empty or another one', async () => {
-    const { copy, deployments, world, invariants, call, run, restartEmpty } = migration();
+    const { copy, deployments, world, invariants, run, restartEmpty } = migration();
     const recorded = { from: undefined };
     await run(null, 'follow');
     expect(await run(1, 'abort', { from: deployments.addressOf('other') })).toContain('is not the source');

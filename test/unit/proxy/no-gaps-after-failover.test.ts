@@ -88,7 +88,7 @@ describe('a blocked XREAD', () => {
     // The proxy then asks as it asks Redis.
     const connect = vi.spyOn(LinkPool.prototype, 'connect');
     group.connect().call('PING');
-    connect.mock.calls[0][1].isVedette = false;
+    connect.mock.calls[0][0].isVedette = false;
     reader.send('XREAD BLOCK 0 STREAMS s $');
     group.world.advance(20);
     group.world.losePower(MASTER);

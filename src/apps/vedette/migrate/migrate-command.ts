@@ -71,6 +71,9 @@ export function addMigrateCommands(
     100_000,
   );
   add('follow', 'copy the data, then replicate new writes until the cutover').option(...REPLACE_COPY);
+  add('forward', "make the target's proxies send their clients to the source until the cutover")
+    .option('--stop', 'end the forwarding')
+    .option('--yes', 'end it without asking');
   add('copy', 'copy by SCAN and DUMP and then verify, for a source that refuses PSYNC')
     .requiredOption(...WRITERS_STOPPED)
     .option(...REPLACE_COPY)

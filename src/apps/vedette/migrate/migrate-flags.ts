@@ -2,7 +2,8 @@
 import type { LoginFlags } from '../../vedette-cli/logins.js';
 import type { TlsFlags } from '../tls-flags.js';
 
-export type Step = 'check' | 'follow' | 'copy' | 'verify' | 'cutover' | 'rollback' | 'abort' | 'unfence';
+export type Step =
+  'check' | 'follow' | 'forward' | 'copy' | 'verify' | 'cutover' | 'rollback' | 'abort' | 'unfence';
 
 /** The usual login and TLS flags apply to the target. */
 export interface MigrateFlags extends LoginFlags, TlsFlags {
@@ -32,6 +33,7 @@ export interface MigrateFlags extends LoginFlags, TlsFlags {
   readonly allowWeakFence?: true;
   readonly allowWiderDefault?: true;
   readonly allowEviction?: true;
+  readonly stop?: true;
   readonly verify?: true;
   readonly yes?: true;
 }

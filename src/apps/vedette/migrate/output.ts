@@ -4,6 +4,7 @@ import type { CheckReport, SideDescription } from '../../../operations/migration
 import type { Finding } from '../../../operations/migration/checking/preflight-rules.js';
 import type { MigrationEvent } from '../../../operations/migration/context.js';
 import type { CutoverResult } from '../../../operations/migration/cutover.js';
+import type { ForwardResult } from '../../../operations/migration/forward.js';
 import type { Verification } from '../../../operations/migration/verify.js';
 import {
   describeDifference,
@@ -17,6 +18,7 @@ const JSON_INTERVAL_MS = 400;
 /** A terminal also shows the latest progress in its last line. */
 const TEXT_INTERVAL_MS = 10_000;
 const MAX_SHOWN_KEYS = 20;
+const MAX_SHOWN_CLIENTS = 20;
 const TOPOLOGIES = { server: 'server', sentinel: 'group', cluster: 'cluster' } as const;
 
 export function eventPrinter({ clock }: Platform, screen: OutputPrinter): (event: MigrationEvent) => void {
@@ -87,15 +89,38 @@ export function verificationLines({ keys, differenceCount, differences, changing
   ];
 }
 
-export function cutoverLines({
-  fenced,
-  unsaved,
-  readable,
-  scriptable,
-  unreachable,
-  survivesRestart,
-  pauseMs,
-}: CutoverResult): string[] {
+export function forwardLines({ proxies, isActive }: ForwardResult): string[] {
+  const subject = proxies === 1 ? '1 proxy' : `${proxies} proxies`;
+  return isActive
+    ? [
+        `Forwarding to the source at ${subject}. Give the applications the group's address, and then cut over.`,
+      ]
+    : [`After a rollback the clients of ${subject} go to the source.`];
+}
+
+function directClientLines({ directClients, fenced, readable }: CutoverResult): string[] {
+  if (directClients === null) return [];
+  if (directClients.length === 0) return ['No application is connected to the source.'];
+  const reads = readable.length === 0 ? 'their reads with NOPERM' : 'their reads may be stale';
+  const fate =
+    fenced.length === 0
+      ? 'Their reads are stale, and their writes never reach the target'
+      : `Their writes fail with NOREPLICAS, and ${reads}`;
+  const more = directClients.length - MAX_SHOWN_CLIENTS;
+  return [
+    `Warning: these clients are still connected to the source. ${fate}:`,
+    ...directClients
+      .slice(0, MAX_SHOWN_CLIENTS)
+      .map(
+        ({ host, name, user, connections }) =>
+          `  ${host}${name === '' ? '' : ` (${name})`}, user ${user}, ${counted(connections, 'connection')}`,
+      ),
+    ...(more > 0 ? [`  and ${more} more; --json names all`] : []),
+  ];
+}
+
+export function cutoverLines(result: CutoverResult): string[] {
+  const { fenced, unsaved, readable, scriptable, unreachable, survivesRestart, pauseMs } = result;
   const saved = survivesRestart
     ? 'The fence is saved in the configuration, and survives a restart.'
     : 'The fence is saved with CONFIG REWRITE. At a restart, an included or generated file or a command-line option can override it.';
@@ -112,6 +137,8 @@ export function cutoverLines({
         `Warning: ${name} still serves stale reads${scriptable.includes(name) ? ', and lets scripts write' : ''}, because it has no ACL or refuses to change it.`,
     ),
     ...unreachable.map((name) => `Warning: ${name} is not fenced, and must stay stopped.`),
+    ...directClientLines(result),
+    ...(result.wasForwarding ? ['The proxies have moved their clients to the group.'] : []),
     `The target accepts writes.${pauseMs === null ? '' : ` They paused for ${formatDuration(pauseMs)}.`}`,
   ];
 }

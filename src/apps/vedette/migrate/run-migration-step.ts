@@ -7,6 +7,7 @@ import { TlsFileError } from '../../../client/tls-files.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { abort, type SourceOpener } from '../../../operations/migration/abort.js';
 import { check } from '../../../operations/migration/preflight-check.js';
+import type { Finding } from '../../../operations/migration/checking/preflight-rules.js';
 import { retrying, type MigrationContext } from '../../../operations/migration/context.js';
 import { Cutover } from '../../../operations/migration/cutover.js';
 import {
@@ -15,6 +16,8 @@ import {
   refuse,
   type MigrationErrorCode,
 } from '../../../operations/migration/errors.js';
+import { forward, stopForwarding } from '../../../operations/migration/forward.js';
+import { portCollisions } from '../../../operations/migration/checking/port-collisions.js';
 import { MigrationFollower } from '../../../operations/migration/migration-follower.js';
 import { SourceIdentity } from '../../../operations/migration/source-identity.js';
 import { Rollback, type Confirm, type RollbackOutcome } from '../../../operations/migration/rollback.js';
@@ -29,8 +32,15 @@ import { isConfirmed } from '../confirmation.js';
 import { OutputPrinter } from '../output-printer.js';
 import { onTerminationSignal } from '../signals.js';
 import type { MigrateFlags, Step } from './migrate-flags.js';
-import { checkLines, cutoverLines, eventPrinter, findingLine, verificationLines } from './output.js';
-import { openSource, openTarget, withRecordedSource } from './source-and-target.js';
+import {
+  checkLines,
+  cutoverLines,
+  eventPrinter,
+  findingLine,
+  forwardLines,
+  verificationLines,
+} from './output.js';
+import { membersIn, openSource, openTarget, withRecordedSource } from './source-and-target.js';
 
 const FINDINGS_STATUS = 2;
 const STATUSES: Readonly<Record<MigrationErrorCode, number>> = {
@@ -43,6 +53,8 @@ const STATUSES: Readonly<Record<MigrationErrorCode, number>> = {
 /** A small sample is enough, because the data transfer itself examines every key. */
 const QUICK_SAMPLE_KEYS = 1000;
 const CUT_OVER = 'The cutover is complete.';
+const STILL_FORWARDING =
+  'The target is empty, and its proxies still forward to the source. `vedette migrate follow` starts again.';
 const ROLLBACK_TEXTS: Readonly<Record<RollbackOutcome, string>> = {
   'rolled-back': "The source has the target's data, verified, and accepts writes. The target is closed.",
   undone: 'The interrupted cutover is undone: the source accepts writes, and the target does not.',
@@ -69,7 +81,10 @@ export async function runStep(
 ): Promise<number> {
   const screen = new OutputPrinter(terminal, platform, flags.json ?? false);
   try {
-    const running = connectAndRun(platform, screen, step, flags, confirmation(terminal, screen, flags));
+    const running = connectAndRun(platform, screen, step, flags, confirmation(terminal, screen, flags)).catch(
+      async (error: unknown) =>
+        step === 'check' ? await collisionsBehind(error, platform, flags) : Promise.reject(error),
+    );
     const { status = 0, fields, lines } = await running.finally(() => screen.footer(''));
     if (screen.isJson) screen.json({ ok: status === 0, ...fields });
     else for (const line of lines) screen.line(line);
@@ -88,6 +103,27 @@ function explained(error: unknown): MigrationError {
   const isBadInput =
     error instanceof RangeError || error instanceof TlsFileError || error instanceof PasswordFileError;
   return isBadInput ? new MigrationError('REFUSED', error.message) : asMigrationError(error);
+}
+
+/** A member whose port the source has cannot start, so `--to` then leads nowhere, or to the source. Otherwise rethrows the error. */
+async function collisionsBehind(error: unknown, platform: Platform, flags: MigrateFlags): Promise<Result> {
+  const find = async (): Promise<string[]> => {
+    const source = await openSource(platform, flags, {}, () => undefined);
+    try {
+      return await portCollisions(source, await source.inventory(), membersIn(flags));
+    } finally {
+      source.close();
+    }
+  };
+  const { message } = explained(error);
+  // The first error is reported instead of one of this search.
+  const collisions = await find().catch((other: unknown) => (explained(other), []));
+  if (collisions.length === 0) throw error;
+  const findings: Finding[] = [
+    { severity: 'blocker', code: 'target', text: message },
+    ...collisions.map((text) => ({ severity: 'blocker', code: 'ports', text }) as const),
+  ];
+  return { status: FINDINGS_STATUS, fields: { findings }, lines: findings.map(findingLine) };
 }
 
 async function connectAndRun(
@@ -113,8 +149,13 @@ async function connectAndRun(
     if (step === 'abort') {
       const opener: SourceOpener = (record) =>
         openSource(platform, withRecordedSource(flags, record), record, onWarning);
-      await abort(common, confirm, flags.discardCopy === true ? null : opener);
-      return { fields: {}, lines: ['The target is empty, and accepts writes.'] };
+      const isForwarding = await abort(common, confirm, flags.discardCopy === true ? null : opener);
+      const line = isForwarding ? STILL_FORWARDING : 'The target is empty, and accepts writes.';
+      return { fields: { isForwarding }, lines: [line] };
+    }
+    if (step === 'forward' && flags.stop === true) {
+      await stopForwarding(common, confirm);
+      return { fields: {}, lines: ['The proxies do not forward.'] };
     }
     const state = await retrying(common, () => TargetMigrationState.read(target));
     // The check has the source's warnings among its findings.
@@ -159,6 +200,10 @@ async function run(
         (await blockersOf(context, step, { replacesCopy, allowsWiderDefault })) ??
         verificationResult(await copyByScan(context, replacesCopy))
       );
+    case 'forward': {
+      const result = await forward(context);
+      return { fields: result, lines: forwardLines(result) };
+    }
     case 'verify':
       return verificationResult(await verify(context));
     case 'cutover': {

@@ -1,12 +1,18 @@
 /** Connects to the source and the target that the flags name. Neither side ever gets the other's password. */
 import type { Platform } from '../../../base/platform/platform.js';
 import { formatAddress, parseAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
-import { credentialsFromText } from '../../../client/credentials.js';
+import { credentialsFromText, namedLogin } from '../../../client/credentials.js';
 import type { InfoFields } from '../../../client/info.js';
 import type { MigrationRecord } from '../../../instance/migration/migration-record.js';
 import { MASTER_NAME } from '../../../member/components/configuration.js';
-import { nameAt } from '../../../member/model/member-list.js';
+import {
+  nameAt,
+  parseMemberName,
+  type MemberList,
+  type MemberName,
+} from '../../../member/model/member-list.js';
 import { asMigrationError, refuse } from '../../../operations/migration/errors.js';
+import { MIGRATOR_NAME } from '../../../operations/migration/source/direct-clients.js';
 import { recordedAddresses } from '../../../operations/migration/source-identity.js';
 import { MigrationSide } from '../../../operations/migration/migration-side.js';
 import {
@@ -39,6 +45,10 @@ export function openTarget(platform: Platform, flags: MigrateFlags, onWarning: W
     password: flags.password ?? login?.password,
   };
   return openSide(platform, given, sideFlags, {}, onWarning);
+}
+
+export function membersIn({ to }: MigrateFlags): MemberName[] {
+  return parseAddressArguments(to).map(({ address }) => parseMemberName(address));
 }
 
 /** Without `--from` the source is the one that the record names, as `HOST:PORT` or `HOST:PORT/MASTER`. */
@@ -108,15 +118,20 @@ async function openSide(
   const { server, sentinel } = new LoginSource(plain, flags, { preferred: 'VEDETTE_PASSWORD' }).watch(log);
   const login = {
     name: flags.name ?? null,
-    serverCredentials: credentialsFromText(server.username, server.password),
+    serverCredentials: namedLogin(credentialsFromText(server.username, server.password), MIGRATOR_NAME),
     sentinelCredentials: credentialsFromText(sentinel.username, sentinel.password),
     timeoutMs: flags.timeout,
   };
   const name = formatAddress(addresses[0]) + (flags.name === undefined ? '' : `/${flags.name}`);
+  let members: MemberList | undefined;
   const detection: Detection = {
     platform,
     login,
-    queryMembers: (address, info) => queryMembers(plain, flags, address, info),
+    queryMembers: async (address, info) => {
+      const { list, topology } = await queryMembers(plain, flags, address, info);
+      members = list;
+      return topology;
+    },
   };
   const recorded = record.source === name ? parseTopology(record.topology) : null;
   const detect = (): Promise<Topology> => detectAtAny(detection, addresses);
@@ -131,7 +146,7 @@ async function openSide(
     ...(topology.mode === 'server' ? [addresses[0], ...recordedAddresses(record)] : []),
   ];
   const seeds = [...topology.seeds, ...sentinels];
-  const hints = { gap, remembered, allowsEviction: flags.allowEviction };
+  const hints = { gap, remembered, allowsEviction: flags.allowEviction, members, hasTls: flags.tls };
   return await MigrationSide.open(platform, name, { ...login, ...topology, seeds }, hints);
 }
 
@@ -156,11 +171,13 @@ async function queryMembers(
   flags: SideFlags,
   address: HostAndPort,
   info: InfoFields,
-): Promise<Topology> {
+): Promise<{ list: MemberList; topology: Topology }> {
   const access = new MemberClient(platform, flags);
   const report = await access.fetchReport(
     nameAt(address, info.get('tcp_port') === String(address.port) ? 'server' : 'clients'),
   );
   const { mode, seeds } = targetOfMembers(report.list, access.credentials, () => [report]);
-  return mode === 'cluster' ? { mode, seeds, name: null } : { mode: 'sentinel', seeds, name: MASTER_NAME };
+  const topology: Topology =
+    mode === 'cluster' ? { mode, seeds, name: null } : { mode: 'sentinel', seeds, name: MASTER_NAME };
+  return { list: report.list, topology };
 }

@@ -15,6 +15,8 @@ import { planAccess, type AccessPlan } from '../target/acl-and-config-copy.js';
 import { TargetMigrationState } from '../target/target-migration-state.js';
 import type { KeyName } from '../verify.js';
 import { commandUseOf, type CommandUse } from './source-command-usage.js';
+import type { ForwardingFacts } from './forwarding-obstacles.js';
+import { portCollisions } from './port-collisions.js';
 import { DENIAL, denialsAt, READS, type Denials } from './denied-command-probes.js';
 
 export interface SampledKey extends KeyName {
@@ -37,6 +39,8 @@ export interface Facts {
   readonly sample: readonly SampledKey[];
   readonly isSampleComplete: boolean;
   readonly access: AccessPlan;
+  readonly source: ForwardingFacts['source'];
+  readonly portCollisions: readonly string[];
   readonly target: TargetFacts;
 }
 
@@ -71,6 +75,13 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
   return {
     shards,
     inventory,
+    source,
+    portCollisions: await portCollisions(
+      source,
+      inventory,
+      target.hints.members?.names ?? [],
+      target.hints.members?.shardCount,
+    ),
     commands,
     infos: inventory.servers.slice(0, shards.masters.length).map(({ info }) => info),
     keys: await Promise.all(shards.masters.map(({ address }) => source.keysAt(address))),

@@ -17,6 +17,7 @@ import { isOldRedis } from '../source/legacy-redis-versions.js';
 import { maxUnsplitReplyBytes } from '../source/value-reader.js';
 import { describeKey } from '../verifying/difference-messages.js';
 import { countedBytes, memoryError } from './target-memory-capacity.js';
+import { forwardingObstacles, forwardingWarnings } from './forwarding-obstacles.js';
 import type { Facts } from './preflight-facts.js';
 import {
   describeDenials,
@@ -44,6 +45,8 @@ export interface Finding {
     | 'permissions'
     | 'access'
     | 'default-user'
+    | 'forwarding'
+    | 'ports'
     | 'databases'
     | 'cross-slot';
   readonly text: string;
@@ -342,6 +345,16 @@ const usersAndSettings: Rule = function* ({ access: { subjects, remarks, addsSyn
     );
 };
 
+const forwarding: Rule = function* ({ source, inventory, target, access: { logins } }) {
+  const obstacles = forwardingObstacles({ source, inventory, targetShards: target.state.shards, logins });
+  for (const text of obstacles) yield finding('warning', 'forwarding', `The proxies cannot forward. ${text}`);
+  for (const text of forwardingWarnings(logins)) yield finding('warning', 'forwarding', text);
+};
+
+const ports: Rule = function* ({ portCollisions }) {
+  for (const text of portCollisions) yield finding('warning', 'ports', text);
+};
+
 const databases: Rule = function* ({ keys, target }) {
   const extra = [...new Set(keys.flatMap(({ byDatabase }) => [...byDatabase.keys()]))].filter(
     (index) => index >= target.databases,
@@ -395,6 +408,8 @@ const RULES = [
   slowCommands,
   permissions,
   usersAndSettings,
+  forwarding,
+  ports,
   databases,
   crossSlotUse,
 ];

@@ -40,6 +40,10 @@ export class FullResyncGuard {
     if (phase !== 'importing') return false;
     if (!isSource && operation !== undefined)
       refuse(`A cutover from another source has begun. Finish it or roll it back, with --from ${source}.`);
+    if (!isSource && state.first.forwardsTo !== undefined)
+      refuse(
+        `The proxies forward to another source, ${source}. End that with \`vedette migrate forward --stop\`.`,
+      );
     if (!isSource && !this.hasConsent)
       refuse(`The target has a copy of another source, ${source}. ${REPLACE}`);
     return isSource;

@@ -58,8 +58,14 @@ export function saveUsers(server: SourceServer): Args[] {
   );
 }
 
+/** A user that already has the fence is left alone, because its later changes must stay recognizable. */
 export function restrictUsers(server: SourceServer): Args[] {
-  return applicationUsers(server).map(([name, rules]) => setUser(name, restrictions(server, name, rules)));
+  return applicationUsers(server).flatMap(([name, saved]) => {
+    const present = server.users?.get(name) ?? saved;
+    const isRestricted =
+      present.includes('-@read') && String(withoutLogin(present)) !== String(withoutLogin(saved));
+    return isRestricted ? [] : [setUser(name, restrictions(server, name, present))];
+  });
 }
 
 /**

@@ -5,7 +5,6 @@ import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/index.js';
 import type { Directive } from '../../../base/config/directive.js';
 import { isRoleRule } from '../../../base/config/unsupported-directives.js';
-import { pushAll } from '../../../base/platform/arrays.js';
 import { printable } from '../../../client/printable-text.js';
 import { isChannelRule, parseUsers, unfencedUsers } from './read-fence.js';
 
@@ -60,12 +59,8 @@ export interface SourceAccess {
   readonly remarks: readonly string[];
 }
 
-/** @param passwordHashes the password hashes of the target group's user `default` */
-export function accessOfSource(
-  [users, settings]: readonly Reply[],
-  passwordHashes: readonly string[],
-): SourceAccess {
-  const parts = [usersIn(users, passwordHashes), settingsIn(settings)];
+export function accessOfSource([users, settings]: readonly Reply[]): SourceAccess {
+  const parts = [usersIn(users), settingsIn(settings)];
   return {
     assignments: parts.flatMap((part) => part.assignments),
     remarks: parts.flatMap((part) => part.remarks),
@@ -90,7 +85,7 @@ function unreadable(what: string, reply: Reply): SourceAccess {
   };
 }
 
-function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess {
+function usersIn(reply: Reply): SourceAccess {
   if (!Array.isArray(reply)) return unreadable('users', reply);
   const assignments: Assignment[] = [];
   const remarks: string[] = [];
@@ -99,8 +94,8 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
     const role = rules.find(isRoleRule);
     // Redis 6.0 has no rules for channels.
     const channels = rules.some(isChannelRule) ? [] : ['&*'];
-    if (name === 'default') pushAll(remarks, remarksOnDefault(rules, passwordHashes));
-    else if (role !== undefined)
+    if (name === 'default') continue;
+    if (role !== undefined)
       remarks.push(
         unsupportedUser(
           name,
@@ -116,15 +111,29 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
   return { assignments, remarks };
 }
 
-function remarksOnDefault(rules: readonly string[], passwordHashes: readonly string[]): string[] {
-  const hasOtherLogin =
-    passwordHashes.length > 0 &&
-    rules.some(
-      (rule) => rule === 'nopass' || (rule.startsWith('#') && !passwordHashes.includes(rule.slice(1))),
-    );
-  return hasOtherLogin && rules.includes('on')
-    ? ["Clients of the user default need the group's password, which is not that of the source."]
-    : [];
+/** A user whose logins at the source the target refuses. With `open` it needs no password at the source. */
+export interface LoginMismatch {
+  readonly user: string;
+  /** How many of the source's passwords the target accepts. */
+  readonly overlap: 'none' | 'some' | 'open';
+}
+
+/** @param users the replies to ACL LIST */
+export function loginMismatches(...users: [ofSource: Reply, ofTarget: Reply]): LoginMismatch[] {
+  if (!users.every((reply) => Array.isArray(reply))) return [];
+  const [ofSource, ofTarget] = users.map((reply) => unfencedUsers(parseUsers([reply].flat())));
+  const isGroup = ofSource.has(`${INTERNAL_USER_PREFIX}member`);
+  return [...ofSource].flatMap(([user, rules]): LoginMismatch | [] => {
+    const accepted = ofTarget.get(user)?.includes('on') === true ? (ofTarget.get(user) ?? []) : [];
+    const isUnused = !rules.includes('on') || (isGroup && user.startsWith(INTERNAL_USER_PREFIX));
+    if (isUnused || accepted.includes('nopass')) return [];
+    if (rules.includes('nopass')) return { user, overlap: 'open' };
+    const hashes = rules.filter((rule) => rule.startsWith('#'));
+    const refusedCount = hashes.filter((hash) => !accepted.includes(hash)).length;
+    if (refusedCount > 0 && refusedCount === hashes.length) return { user, overlap: 'none' };
+    // The user default of a group also has an internal password.
+    return refusedCount > Number(isGroup && user === 'default') ? { user, overlap: 'some' } : [];
+  });
 }
 
 /**

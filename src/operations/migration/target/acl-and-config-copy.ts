@@ -3,12 +3,19 @@ import * as v from 'valibot';
 import { parseJson } from '../../../base/platform/json-schemas.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
-import { parseSubject, type Subject } from '../../../instance/administration/config-changes.js';
+import { parseSubject, subjectOf, type Subject } from '../../../instance/administration/config-changes.js';
 import type { MigrationRecord } from '../../../instance/migration/migration-record.js';
 import { accessRevisionOf } from '../../backup/taking/acl-and-config-reader.js';
 import type { MigrationContext } from '../context.js';
 import { unavailable } from '../errors.js';
-import { accessOfSource, isGap, SOURCE_QUERIES, wideningOfDefault } from '../source/users-and-settings.js';
+import {
+  accessOfSource,
+  isGap,
+  loginMismatches,
+  type LoginMismatch,
+  SOURCE_QUERIES,
+  wideningOfDefault,
+} from '../source/users-and-settings.js';
 import { releaseOf } from '../source/legacy-redis-versions.js';
 import { withoutUnknownRules } from './unsupported-acl-rules.js';
 import type { TargetMigrationState } from './target-migration-state.js';
@@ -28,6 +35,8 @@ export interface AccessPlan {
   readonly gaps: readonly string[];
   /** Describes the restrictions of the source's user default that the target lacks; null if there are none. */
   readonly widening: string | null;
+  /** The users whose logins the target refuses, even after the changes. */
+  readonly logins: readonly LoginMismatch[];
   /** The target syncs each write, and the source does not. */
   readonly addsSyncs: boolean;
 }
@@ -41,11 +50,6 @@ export async function planAccess(
   state: TargetMigrationState,
 ): Promise<AccessPlan> {
   const ofTarget = await target.servers.pipeline(state.shards.masters[0].address, SOURCE_QUERIES);
-  const defaultUser = [ofTarget[0]]
-    .flat()
-    .map(String)
-    .find((line) => line.startsWith('user default '));
-  const hashes = defaultUser?.match(/(?<= #)\w+/g) ?? [];
   const { masters } = await source.shards();
   const replies = await Promise.all(
     masters.map(async ({ address, info }) => {
@@ -55,12 +59,12 @@ export async function planAccess(
     }),
   );
   const shards = await withoutUnknownRules(
-    replies.map((each) => accessOfSource(each, hashes)),
+    replies.map((each) => accessOfSource(each)),
     (requests) => target.servers.pipeline(state.shards.masters[0].address, requests),
   );
   const wanted = new Map(shards.toReversed().flatMap(({ assignments }) => assignments));
   const copied = copiedSubjects(state.first);
-  const present = new Map(accessOfSource(ofTarget, hashes).assignments);
+  const present = new Map(accessOfSource(ofTarget).assignments);
   // A copied setting that is missing from the assignments has returned to its default.
   for (const subject of copied.filter((each) => present.has(each) && !wanted.has(each))) {
     const { kind, name } = parseSubject(subject);
@@ -88,6 +92,9 @@ export async function planAccess(
     remarks: [...ofSource, ...ofKept],
     gaps: [...ofSource.filter(isGap), ...ofKept],
     widening: replies.map(([users]) => wideningOfDefault(users, ofTarget[0])).find(Boolean) ?? null,
+    logins: loginMismatches(replies[0][0], ofTarget[0]).filter(
+      ({ user }) => !subjects.includes(subjectOf('user', user)),
+    ),
     addsSyncs: syncsEachWrite(ofTarget[1]) === true && syncsEachWrite(replies[0][1]) === false,
   };
 }

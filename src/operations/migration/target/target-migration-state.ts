@@ -197,7 +197,7 @@ export class TargetMigrationState {
     this.records[shard] = parseRecord(json) ?? refuse('The target has an unreadable migration record.');
   }
 
-  private async call(shard: number, args: readonly string[]): Promise<string> {
+  async call(shard: number, args: readonly string[]): Promise<string> {
     const { address } = this.shards.masters[shard];
     const [reply] = await this.target.servers.pipeline(address, [args]);
     if (reply instanceof ReplyError) throw targetError(formatAddress(address), reply.message);

@@ -524,7 +524,6 @@ describe('a password that the group has given up', () => {
 });
 
 test('a migration says that the source hides whether it sends events of new keys', () => {
-  const remarksOn = (letters: string): readonly string[] =>
-    accessOfSource([[], [EVENTS, letters]], []).remarks;
+  const remarksOn = (letters: string): readonly string[] => accessOfSource([[], [EVENTS, letters]]).remarks;
   expect([remarksOn('AKE'), remarksOn('xE')]).toEqual([[expect.stringContaining('letter n')], []]);
 });

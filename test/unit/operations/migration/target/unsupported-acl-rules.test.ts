@@ -7,9 +7,8 @@ import { TestServer } from '../../../../support/test-server.js';
 
 async function planFor(lines: string[]) {
   const target = new TestServer().connect();
-  const [{ assignments, remarks }] = await withoutUnknownRules(
-    [accessOfSource([lines, []], [])],
-    (requests) => Promise.resolve(requests.map((words) => target.call(...words) as Reply)),
+  const [{ assignments, remarks }] = await withoutUnknownRules([accessOfSource([lines, []])], (requests) =>
+    Promise.resolve(requests.map((words) => target.call(...words) as Reply)),
   );
   for (const [, rules] of assignments)
     expect(target.call('ACL', 'SETUSER', 'u', 'reset', ...rules!)).toBe('OK');

@@ -1,0 +1,113 @@
+/**
+ * The step `forward`: makes the target's proxies send their clients to the source. A trial comes first, in which the proxies only connect,
+ * so that no client reaches a wrong server, or waits for one that its proxy cannot use.
+ */
+import { bytesFromText } from '../../base/resp/ascii.js';
+import type { ForwardingSource } from '../../base/resp/migration-route.js';
+import { listed } from '../../base/text/format.js';
+import { isForwarding } from '../../instance/migration/migration-record.js';
+import { forwardingObstacles, forwardingWarnings } from './checking/forwarding-obstacles.js';
+import { retrying, type MigrationContext, type TargetContext } from './context.js';
+import { refuse, unavailable } from './errors.js';
+import type { Confirm } from './rollback.js';
+import { SourceIdentity } from './source-identity.js';
+import { copyAccess, planAccess } from './target/acl-and-config-copy.js';
+import { awaitProxies, type ProxyCensus } from './target/proxy-reports.js';
+import { TargetMigrationState } from './target/target-migration-state.js';
+
+/** A proxy's first connection to the source, including the discovery by sentinels, takes less than this. */
+const CONNECT_LIMIT_MS = 3000;
+const MAX_LISTED = 5;
+const NO_FORWARDING = { forwardsTo: '', trial: '' };
+
+export interface ForwardResult {
+  readonly proxies: number;
+  /** False after the cutover, when the proxies forward only after a rollback. */
+  readonly isActive: boolean;
+}
+
+/** @throws MigrationError */
+export async function forward(context: MigrationContext): Promise<ForwardResult> {
+  const warnings = await retrying(context, () => expectForwardable(context));
+  for (const text of warnings) context.onEvent({ event: 'warning', text });
+  return await retrying(context, async () => {
+    const state = await TargetMigrationState.read(context.target);
+    const { phase } = state.first;
+    const wasOn = isForwarding(state.first);
+    const isReached = async (): Promise<boolean> =>
+      (await awaitConnections(context, state)).pending.length === 0;
+    if (wasOn && phase === 'complete')
+      return { proxies: (await awaitRoute(context, state)).count, isActive: false };
+    // Proxies that forward keep their route if it works, because another one would disconnect the clients that have written.
+    if (!wasOn || !(await isReached()))
+      await state.update(0, { forwardsTo: JSON.stringify(describe(context)), trial: wasOn ? '' : '1' });
+    const { count, pending } = await awaitConnections(context, state);
+    if (count === 0 || pending.length > 0) {
+      if (!wasOn) await state.update(0, NO_FORWARDING);
+      if (count === 0) unavailable('No proxy is connected to the target. Its members may need an upgrade.');
+      refuse(
+        `These proxies cannot use the source: ${listed(pending, MAX_LISTED)}. They log in at its servers and sentinels with their password for the group. Forwarding is ${wasOn ? 'still on' : 'off'}.`,
+      );
+    }
+    await state.update(0, { trial: '' });
+    await awaitRoute(context, state);
+    return { proxies: count, isActive: phase !== 'complete' };
+  });
+}
+
+/** @throws MigrationError */
+export async function stopForwarding(context: TargetContext, confirm: Confirm): Promise<void> {
+  const { first } = await retrying(context, () => TargetMigrationState.read(context.target));
+  if (first.forwardsTo === undefined) return;
+  if (isForwarding(first) && first.phase !== 'complete')
+    await confirm(`Applications that use the address of ${context.target.name} will get errors.`);
+  await retrying(context, async () =>
+    (await TargetMigrationState.read(context.target)).update(0, NO_FORWARDING),
+  );
+}
+
+/** Resolves to warnings. */
+async function expectForwardable(context: MigrationContext): Promise<string[]> {
+  const { source, target } = context;
+  const state = await TargetMigrationState.read(target);
+  const { phase, scanned } = state.first;
+  if (phase === undefined) refuse('The target has no migration. Start one with `vedette migrate follow`.');
+  if (scanned !== undefined)
+    refuse('A copy by SCAN receives no later writes, so its source must have no clients.');
+  const inventory = await source.inventory();
+  await new SourceIdentity(source, state).expect(await source.shards(), inventory);
+  if (phase === 'importing') await copyAccess(context, state);
+  const { logins } = await planAccess(context, state);
+  const obstacles = forwardingObstacles({ source, inventory, targetShards: state.shards, logins });
+  if (obstacles.length > 0) refuse(`The proxies cannot forward. ${obstacles.join(' ')}`);
+  return forwardingWarnings(logins);
+}
+
+function describe({ source: { access, hints } }: MigrationContext): ForwardingSource {
+  const { seeds, mode, name, serverCredentials, sentinelCredentials } = access;
+  return {
+    seeds: seeds.map(({ host, port }) => ({ host, port })),
+    name: mode === 'sentinel' ? bytesFromText(name ?? '') : null,
+    hasTls: hints.hasTls === true,
+    needsLogin: [serverCredentials, sentinelCredentials].some(({ password }) => Boolean(password)),
+  };
+}
+
+async function awaitConnections(
+  context: MigrationContext,
+  state: TargetMigrationState,
+): Promise<ProxyCensus> {
+  const masterRunId = async (): Promise<string> =>
+    (await context.source.shards()).masters[0].info.get('run_id') ?? '';
+  const runId = await masterRunId();
+  const census = await awaitProxies(context, state, CONNECT_LIMIT_MS, ({ sourceRunId, problem }) => {
+    if (sourceRunId === null) return problem;
+    return sourceRunId === runId ? null : 'it reaches another server, or may not send INFO';
+  });
+  if (census.pending.length > 0 && runId !== (await masterRunId())) unavailable('the source has failed over');
+  return census;
+}
+
+function awaitRoute(context: MigrationContext, state: TargetMigrationState): Promise<ProxyCensus> {
+  return awaitProxies(context, state, CONNECT_LIMIT_MS, () => null);
+}
