@@ -7,9 +7,11 @@
 import type { HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command-file.js';
 import type { Connection } from '../../base/platform/platform.js';
+import { OBSERVER_NAME } from '../../base/resp/well-known-names.js';
 import { Kind, kindWithoutArguments } from '../commands/kinds.js';
 import { RefusalClassifier } from '../commands/retryable-errors.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
+import { argumentsOf } from '../framing/command-scanner.js';
 import { AcknowledgedWrites } from '../in-flight/acknowledged-writes.js';
 import type { ActiveLink } from '../links/active-link.js';
 import { Upstream, type UpstreamOwner } from '../links/upstream.js';
@@ -36,6 +38,7 @@ const READ_AHEAD_BYTES = 256 * 1024;
 export class ProxyClient extends AcceptedClient implements UpstreamOwner {
   private readonly clientContext: ClientContext;
   private readonly upstream: Upstream;
+  private awaitsFirstCommand = true;
   private slowTicks = 0;
   /** The input since the link was last drained. */
   private readAheadBytes = 0;
@@ -95,6 +98,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
       this.dropsInput = true;
     } else if (queue.protocolError === null) {
       this.processCommands(chunk);
+      if (this.awaitsFirstCommand && !queue.isEmpty) this.keepObserverInGroup();
     }
     this.advance();
   }
@@ -146,6 +150,17 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
       this.clientContext.state.transaction !== null ||
       this.upstream.activeLink?.sender.isInTransaction === true
     );
+  }
+
+  /** Vedette's own commands are not forwarded to the source of a migration, because they use this address to find the group. */
+  private keepObserverInGroup(): void {
+    const { queue, clientContext } = this;
+    const { inGroup } = clientContext.route;
+    this.awaitsFirstCommand = false;
+    if (inGroup === undefined || queue.kindOf(queue.head) !== Kind.Login) return;
+    if (argumentsOf(queue.bytesOf(queue.head)).at(-1) !== OBSERVER_NAME) return;
+    clientContext.route = inGroup;
+    this.upstream.onRouteChange();
   }
 
   /** Returns true if the client must wait before it sends more. */

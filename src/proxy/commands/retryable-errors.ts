@@ -17,6 +17,7 @@ const DEMOTED =
   /^(?:READONLY (?:You can't write against a read only|Can not run script with write flag on readonly) |REDIRECT |MASTERDOWN Link with MASTER is down|NOTLEADING This server is not the master any more|UNBLOCKED force unblock from blocking operation, instance state changed)/;
 const TEMPORARY_ERRORS =
   /^(?:LOADING (?:\w+ is loading the dataset in memory|This member has not got )|MIGRATING This server is closed\. |NOTLEADING This server cannot |NOREPLICAS Not enough (?:good )?replicas to |MISCONF (?:Errors writing|An fsync|\w+ is configured))/;
+export const UNBLOCKED_BY_CLIENT = '-UNBLOCKED client unblocked via CLIENT UNBLOCK';
 const READ_ONLY_SCRIPT = /^(?:evalsha|fcall)_ro$/i;
 
 /** The refusal that the text of a reply names. For a script the text is no proof; see {@link RefusalClassifier}. */

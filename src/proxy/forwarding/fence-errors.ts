@@ -3,8 +3,8 @@
  * also have earned it without a fence, so it counts as a refusal only if the route has changed since the link was opened.
  */
 import { toLowerAscii } from '../../base/resp/ascii.js';
-import { Kind } from '../commands/kinds.js';
-import { isScriptCall, type RefusalClassifier } from '../commands/retryable-errors.js';
+import { isBlocking, Kind } from '../commands/kinds.js';
+import { isScriptCall, UNBLOCKED_BY_CLIENT, type RefusalClassifier } from '../commands/retryable-errors.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { beginningOf } from '../framing/reply-scanner.js';
 
@@ -25,7 +25,8 @@ export function mayComeFromFence(
   if (NO_REPLICAS.test(text))
     // The fence cannot change during a script, so it has refused the first write.
     return !isScriptCall(kind, command) || (RAISED_IN_SCRIPT.test(text) && !refusals.mayPublish(command));
-  if (kind === Kind.BlockingRead && text.startsWith('-UNBLOCKED ')) return true;
+  // A cutover ends the blocked commands that have passed the fence.
+  if (isBlocking(kind) && text.startsWith(UNBLOCKED_BY_CLIENT)) return true;
   if (kind === Kind.Publish || kind === Kind.Subscription) return DENIED_CHANNEL.test(text);
   // The fence leaves these commands alone, and libraries try them on each new connection.
   if (kind === Kind.Other || kind >= Kind.Multi || command.length === 0) return false;

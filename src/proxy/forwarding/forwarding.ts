@@ -162,7 +162,7 @@ class ForwardedRoute implements Route {
 
   constructor(
     private readonly forwarding: Forwarding,
-    private readonly inGroup: Route,
+    readonly inGroup: Route,
   ) {
     this.isReadOnly = inGroup.isReadOnly;
   }

@@ -38,6 +38,8 @@ export interface LostLink {
   /** Whether the link's server marked the refusals of scripts. */
   readonly marksRefusals: boolean;
   readonly blame: Blame | null;
+  /** Whether the proxy has asked the server to end a blocked command. */
+  readonly wasInterrupted: boolean;
   /** For a link to the source of a migration: how many routes the proxy had seen when it was opened. Otherwise null. */
   readonly migrationRouteCount: number | null;
 }
@@ -191,7 +193,8 @@ function outcomeAtFence(
   const reply = link.replies.get(number);
   if (reply === undefined || !mayComeFromFence(kind, command, reply, refusals)) return null;
   if (link.migrationRouteCount !== context.forwarding?.changeCount) return { is: 'refused', reply };
-  return refusalOf(reply) === null ? { is: 'answered', reply } : null;
+  const isEarned = refusalOf(reply) === null && !(link.wasInterrupted && kind === Kind.BlockingWrite);
+  return isEarned ? { is: 'answered', reply } : null;
 }
 
 function outcomeOf(

@@ -150,6 +150,7 @@ export class ActiveLink {
       discarded: this.sender.discarded,
       marksRefusals: this.session.marksRefusals,
       blame,
+      wasInterrupted: link.reader.hasInterrupted,
       migrationRouteCount: this.migrationRouteCount,
     };
   }

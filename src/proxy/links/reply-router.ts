@@ -8,6 +8,7 @@ import {
   isScriptCall,
   isUnconfirmed,
   refusalOf,
+  UNBLOCKED_BY_CLIENT,
 } from '../commands/retryable-errors.js';
 import { exceedsLimits } from '../context.js';
 import { mayComeFromFence } from '../forwarding/fence-errors.js';
@@ -20,7 +21,6 @@ import { confirmationIn, isMessage } from '../state/subscriptions.js';
 import type { ReplyReader, ServerLink } from './server-link.js';
 
 const MONITOR_LINE = /^\+[0-9]+\.[0-9]+ \[/;
-const UNBLOCKED_BY_PROXY = '-UNBLOCKED client unblocked via CLIENT UNBLOCK';
 /** Notices about commands start with a character below this digit, and write counts with a digit. */
 const ZERO = 48;
 const PROTOCOL_ERROR = '-ERR Protocol error';
@@ -236,15 +236,15 @@ export class ReplyRouter implements ReplyReader {
   private isRefusal(reply: Buffer): boolean {
     const { route, queue, state, refusals } = this.clientContext;
     const kind = queue.kindOf(queue.head);
-    this.mayHaveMetFence =
-      this.link.server.context.isSource && mayComeFromFence(kind, queue.bytesOf(queue.head), reply, refusals);
-    if (this.mayHaveMetFence) return true;
     if (
       this.hasInterrupted &&
       kind === Kind.BlockingWrite &&
-      beginningOf(reply).startsWith(UNBLOCKED_BY_PROXY)
+      beginningOf(reply).startsWith(UNBLOCKED_BY_CLIENT)
     )
       return true;
+    this.mayHaveMetFence =
+      this.link.server.context.isSource && mayComeFromFence(kind, queue.bytesOf(queue.head), reply, refusals);
+    if (this.mayHaveMetFence) return true;
     // On the replica port this is the right answer to a script that writes.
     if (route.isReadOnly && beginningOf(reply).includes('READONLY ')) return false;
     if (isLastingRefusal(reply, this.link.server.report)) return false;

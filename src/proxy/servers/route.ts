@@ -4,6 +4,8 @@ import type { MonitoredServer } from './monitored-server.js';
 export interface Route {
   /** Whether the port refuses writes. */
   readonly isReadOnly: boolean;
+  /** For a route that may lead to the source of a migration: the one that stays in the group. */
+  readonly inGroup?: Route;
   /** Why {@link choose} returns null, as a sentence. */
   readonly problem: string;
   /** The server for a new link; null if there is none at the moment. */

@@ -24,7 +24,7 @@ export interface LaneHooks {
 
 export interface ClientContext {
   readonly context: ProxyContext;
-  readonly route: Route;
+  route: Route;
   /** The client's address. */
   readonly name: string;
   /** Whether the client is refused if the server needs no password. */

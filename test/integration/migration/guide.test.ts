@@ -1,5 +1,6 @@
 /** The commands of docs/moving.md with real members, and their output. */
 import { expect, test } from 'vitest';
+import { OBSERVER_NAME } from '../../../src/base/resp/well-known-names.js';
 import { clientAt, formed, masterOf } from '../../support/counting-client.js';
 import { newPool, QUICK_SYNC, StepProcess } from '../../support/migrations.js';
 import { send, sendAll } from '../../support/procedures.js';
@@ -16,7 +17,7 @@ test(
   async () => {
     needs('redis', 'loopback-addresses');
     const pool = newPool();
-    const startRedis = () => pool.start('stock', QUICK_SYNC, { password: 'old' });
+    const startRedis = () => pool.start('stock', QUICK_SYNC, { password: 'secret' });
     const [source, replica, members] = await Promise.all([startRedis(), startRedis(), formed()]);
     await sendAll(
       source,
@@ -34,7 +35,7 @@ test(
           .split(' ')
           .slice(1),
         {
-          VEDETTE_SOURCE_PASSWORD: 'old',
+          VEDETTE_SOURCE_PASSWORD: 'secret',
           ...members.environment,
         },
       );
@@ -50,20 +51,21 @@ test(
     await run('check');
     const follower = await start(EXAMPLES.get('follow')!.commands).prints('Following');
     expectShown('follow', follower.output);
-    await run('migrating');
+    await expect(clientAt(members, 3).get('key:1')).rejects.toThrow('MIGRATING');
+    await run('forward');
     process.kill((await masterOf(members, 2)).pid, 'SIGKILL');
-    await send(source, 'INCR counter');
     const client = clientAt(members, 3, { username: 'shop', password: 'word' });
-    await expect.poll(() => client.get('counter'), { timeout: 60_000 }).toBe('1');
-    await expect(client.incr('counter')).rejects.toThrow('MIGRATING');
+    expect([await client.incr('counter'), await send(source, 'GET counter')]).toEqual([1, '1']);
+    // The cutover would name the connections of this test.
+    for (const server of [source, replica]) await send(server, `CLIENT SETNAME ${OBSERVER_NAME}`);
     await members.untilReady(1, 2, 3);
-    await run('verify');
     await run('cutover');
     await follower.exits();
     expect(await client.incr('counter')).toBe(2);
     await run('rollback');
-    expect(await send(source, 'INCR counter')).toBe(3);
+    expect(await client.incr('counter')).toBe(3);
     await run('abort');
+    await start('vedette migrate forward --stop --yes --from r.example:6379 --to a.example').exits();
     await send(source, 'ACL SETUSER shop >new');
     await run('copy');
     expect(await clientAt(members, 3, { username: 'shop', password: 'new' }).incr('counter')).toBe(4);

@@ -1,5 +1,6 @@
 /** Connects to the source and the target that the flags name. Neither side ever gets the other's password. */
 import type { Platform } from '../../../base/platform/platform.js';
+import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import { formatAddress, parseAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import { credentialsFromText, namedLogin } from '../../../client/credentials.js';
 import type { InfoFields } from '../../../client/info.js';
@@ -44,7 +45,7 @@ export function openTarget(platform: Platform, flags: MigrateFlags, onWarning: W
     user: flags.user ?? login?.user,
     password: flags.password ?? login?.password,
   };
-  return openSide(platform, given, sideFlags, {}, onWarning);
+  return openSide(platform, given, sideFlags, {}, onWarning, OBSERVER_NAME);
 }
 
 export function membersIn({ to }: MigrateFlags): MemberName[] {
@@ -99,12 +100,14 @@ export function openSource(
   return openSide(platform, given, sideFlags, record, onWarning);
 }
 
+/** @param detectorName the client name that detects the topology. A proxy does not forward an observer to the source. */
 async function openSide(
   plain: Platform,
   given: readonly AddressArgument[],
   givenFlags: SideFlags,
   record: MigrationRecord,
   onWarning: Warn,
+  detectorName = MIGRATOR_NAME,
 ): Promise<MigrationSide> {
   if (given.length === 0) refuse('An address is empty.');
   if (given.some(({ database }) => database))
@@ -116,9 +119,10 @@ async function openSide(
   const log = changeLog(plain);
   const platform = platformFor(plain, flags, log);
   const { server, sentinel } = new LoginSource(plain, flags, { preferred: 'VEDETTE_PASSWORD' }).watch(log);
+  const credentials = credentialsFromText(server.username, server.password);
   const login = {
     name: flags.name ?? null,
-    serverCredentials: namedLogin(credentialsFromText(server.username, server.password), MIGRATOR_NAME),
+    serverCredentials: namedLogin(credentials, MIGRATOR_NAME),
     sentinelCredentials: credentialsFromText(sentinel.username, sentinel.password),
     timeoutMs: flags.timeout,
   };
@@ -126,7 +130,7 @@ async function openSide(
   let members: MemberList | undefined;
   const detection: Detection = {
     platform,
-    login,
+    login: { ...login, serverCredentials: namedLogin(credentials, detectorName) },
     queryMembers: async (address, info) => {
       const { list, topology } = await queryMembers(plain, flags, address, info);
       members = list;

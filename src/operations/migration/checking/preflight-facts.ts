@@ -3,11 +3,13 @@ import { formatAddress } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { MIGRATION_COMMAND } from '../../../instance/migration/migration-record.js';
+import { isMemberName } from '../../../member/model/member-list.js';
 import { successesOf } from '../../backup/taking/source-masters.js';
 import type { Args } from '../../backup/taking/source-connections.js';
 import type { MigrationContext } from '../context.js';
 import { asMigrationError } from '../errors.js';
 import type { Shards, MigrationSide } from '../migration-side.js';
+import { isSameDeployment } from '../source-identity.js';
 import type { Inventory } from '../source/server-inventory.js';
 import type { ServerKeys } from '../source/key-counts.js';
 import { KeyReader } from '../source/key-reading.js';
@@ -66,6 +68,9 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
   const commands = commandUseOf(
     await Promise.all(inventory.servers.map(({ address }) => source.info(address, 'commandstats'))),
   );
+  // If the target's address leads to the source, the source has taken the port of that member.
+  const isTaken = isSameDeployment(shards, state.shards);
+  const members = isTaken ? [target.name].filter(isMemberName) : (target.hints.members?.names ?? []);
   const listOf = async (args: Args): Promise<Reply[] | null> => {
     const replies = (
       await Promise.all(shards.masters.map(({ address }) => source.servers.pipeline(address, [args])))
@@ -76,12 +81,7 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
     shards,
     inventory,
     source,
-    portCollisions: await portCollisions(
-      source,
-      inventory,
-      target.hints.members?.names ?? [],
-      target.hints.members?.shardCount,
-    ),
+    portCollisions: await portCollisions(source, inventory, members, target.hints.members?.shardCount),
     commands,
     infos: inventory.servers.slice(0, shards.masters.length).map(({ info }) => info),
     keys: await Promise.all(shards.masters.map(({ address }) => source.keysAt(address))),

@@ -5,6 +5,8 @@ import { fieldsOfValue, infoFields, type InfoFields } from '../../../client/info
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { REVISION_SECTION } from '../../../instance/administration/acl-and-config-origins.js';
 import { FENCE } from '../../../instance/administration/unsafe-config-values.js';
+import { sharedPoint } from '../../../replication/dataset/histories.js';
+import { serverFactsIn } from '../../../replication/dataset/server-facts.js';
 import type { SourceConnections } from '../../backup/taking/source-connections.js';
 import { printable } from '../../../client/printable-text.js';
 import { parseUsers, type Users } from './read-fence.js';
@@ -251,13 +253,10 @@ function isConnectedReplica({ info }: SourceServer): boolean {
 
 /** Behind NAT an announced address can lead to a server of another deployment, which must never be fenced. */
 function areRelated(known: SourceServer, other: SourceServer): boolean {
-  const histories = ({ info }: SourceServer): string[] =>
-    ['master_replid', 'master_replid2']
-      .flatMap((field) => info.get(field) ?? [])
-      .filter((id) => /[^0]/.test(id));
+  const [histories, otherHistories] = [known, other].map(({ info }) => serverFactsIn(info).histories);
   const nodeId = nodeIdOf(other);
   return (
     known.nodes.some(({ id }) => id === nodeId) ||
-    histories(known).some((id) => histories(other).includes(id))
+    sharedPoint(histories, otherHistories) !== null
   );
 }

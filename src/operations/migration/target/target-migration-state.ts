@@ -13,7 +13,7 @@ import {
   type MigrationRecord,
 } from '../../../instance/migration/migration-record.js';
 import type { SweepAction } from '../../../instance/migration/previous-import-keys.js';
-import { compareDatasets } from '../../../replication/dataset/dataset-comparison.js';
+import { compareServers } from '../../../replication/dataset/dataset-comparison.js';
 import type { Position } from '../../backup/format/types.js';
 import { historyUpTo } from '../dataset-identities.js';
 import { MigrationError, refuse, unavailable } from '../errors.js';
@@ -100,14 +100,11 @@ export class TargetMigrationState {
 
   /** Whether every shard has all writes that the source's masters had when they were read. */
   hasReached(source: Shards): boolean {
-    const datasetAt = ({ replid, offset }: Position) => ({
-      label: null,
-      shards: [{ slots: null, ...historyUpTo({ replid, offset }) }],
-    });
+    const at = ({ replid, offset }: Position) => ({ slots: null, ...historyUpTo({ replid, offset }) });
     return (
       source.masters.every((master, stream) =>
         this.positionsOf(stream)?.every(
-          (position) => compareDatasets(datasetAt(position), datasetAt(master)).relation === 'contains',
+          (position) => compareServers(at(position), at(master)).relation === 'contains',
         ),
       ) &&
       !this.hasRetainedKeys &&
