@@ -123,7 +123,7 @@ export const LINES = {
     WITHHELD: ['no', 'the group is new and empty, and [waits for an operator](member.md#an-empty-group)'],
     MIGRATING: [
       'no',
-      'the server is the target of a [migration](migration.md) that is not cut over, or is rolled back',
+      'the server is the target of a [migration](migration.md) that is not cut over, or is rolled back. It refuses reads too',
     ],
     RESTORING: ['no', 'the command needs keys of an [incomplete restore](backups.md#incomplete-restores)'],
     CONFLICT: [
@@ -182,7 +182,7 @@ export const LINES = {
     'certificate*': '`INFO tls`: use, expiry, file and subject of each certificate',
     tls_files_refused: '`INFO tls`: why changed files are not in use; absent if they are',
     'migration_*':
-      'while a [migration](migration.md) keeps clients from writing: its `phase`, `source` and `failure`',
+      'while a [migration](migration.md) keeps the server closed: its `phase`, `source`, `failure` and `forwarding`',
     'restore_incomplete restore_running restore_source restore_scope':
       'only with [incomplete restores](backups.md#incomplete-restores): their number; whether one is still running, its backup, and the options that select its keys',
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",

@@ -78,7 +78,7 @@ async function expectForwardable(context: MigrationContext): Promise<string[]> {
   await new SourceIdentity(source, state).expect(await source.shards(), inventory);
   if (phase === 'importing') await copyAccess(context, state);
   const { logins } = await planAccess(context, state);
-  const obstacles = forwardingObstacles({ source, inventory, targetShards: state.shards, logins });
+  const obstacles = forwardingObstacles({ source, target, inventory, targetShards: state.shards, logins });
   if (obstacles.length > 0) refuse(`The proxies cannot forward. ${obstacles.join(' ')}`);
   return forwardingWarnings(logins);
 }

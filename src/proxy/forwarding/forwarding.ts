@@ -16,6 +16,8 @@ import { SourceRoute } from './source-route.js';
 
 /** How often a proxy checks whether its clients have left the source, which a cutover waits for. */
 const DRAIN_POLL_MS = 2;
+/** A source is watched this long after its last route, so that its blocked commands can be interrupted and its sessions resumed. */
+const LINGER_MS = 5000;
 const SWITCHING = 'A migration is switching between its source and this group.';
 const NOT_FORWARDING: MigrationRoute = { destination: 'group', source: null, hasAllWrites: false, stamp: '' };
 
@@ -33,13 +35,14 @@ export class Forwarding {
   private route = NOT_FORWARDING;
   private json = '';
   private source: SourceRoute | null = null;
+  private readonly formerSources = new Map<SourceRoute, Timer>();
   private reported = '';
   private drainPoll: Timer | null = null;
 
   constructor(
     private readonly context: ProxyContext,
     private readonly settings: ForwardingSettings,
-    readonly group: MasterRoute,
+    private readonly group: MasterRoute,
     private readonly pollIntervalMs: number,
     private readonly owner: ForwardingOwner,
   ) {}
@@ -57,6 +60,12 @@ export class Forwarding {
   sideOf(inGroup: Route): Route | null {
     if (this.destination === 'group') return inGroup;
     return this.destination === 'source' ? this.source : null;
+  }
+
+  /** The route to the master of a server's side; undefined for a source that is no longer watched. */
+  sideWith({ context }: MonitoredServer): MasterRoute | undefined {
+    if (!context.isSource) return this.group;
+    return [this.source ?? [], ...this.formerSources.keys()].flat().find((each) => each.context === context);
   }
 
   /** Called when the group has another master, or its master has sent a route. */
@@ -84,6 +93,10 @@ export class Forwarding {
   stop(): void {
     this.drainPoll?.cancel();
     this.source?.stop();
+    for (const [source, timer] of this.formerSources) {
+      timer.cancel();
+      source.stop();
+    }
   }
 
   private follow(json: string): void {
@@ -113,7 +126,7 @@ export class Forwarding {
 
   private watchSource({ source }: MigrationRoute): void {
     if (JSON.stringify(source) === JSON.stringify(this.source?.description ?? null)) return;
-    this.source?.stopAfterDrain();
+    if (this.source !== null) this.retire(this.source);
     this.source =
       source &&
       new SourceRoute(this.context, this.settings, source, this.pollIntervalMs, () => {
@@ -121,6 +134,15 @@ export class Forwarding {
         this.report();
       });
     this.source?.start();
+  }
+
+  private retire(source: SourceRoute): void {
+    const timer = this.context.platform.timers.after(LINGER_MS, () => {
+      this.formerSources.delete(source);
+      source.stop();
+      this.owner.onChange();
+    });
+    this.formerSources.set(source, timer);
   }
 
   private switchTo(destination: MigrationRoute['destination']): void {

@@ -6,9 +6,6 @@ import type { ProxyContext } from '../context.js';
 import { MasterRoute } from '../servers/master-route.js';
 import type { ForwardingSettings } from '../settings.js';
 
-/** The control connection outlasts the route by this long, so that blocked commands can still be interrupted. */
-const LINGER_MS = 2000;
-
 export class SourceRoute extends MasterRoute {
   private readonly isReachable: boolean;
 
@@ -33,10 +30,6 @@ export class SourceRoute extends MasterRoute {
     if (!this.isReachable) return;
     if (this.description.name === null) this.setMaster(this.description.seeds[0]);
     else super.start();
-  }
-
-  stopAfterDrain(): void {
-    this.context.platform.timers.after(LINGER_MS, () => this.stop());
   }
 }
 

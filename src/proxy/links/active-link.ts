@@ -62,6 +62,12 @@ export class ActiveLink {
     return this.link.reader.refused !== null;
   }
 
+  /** Whether the refusal may come from the fence of a migration of whose switch the proxy has not heard. */
+  get mayHaveMissedSwitch(): boolean {
+    const { forwarding } = this.clientContext.context;
+    return this.link.reader.mayHaveMetFence && this.migrationRouteCount === forwarding?.changeCount;
+  }
+
   /** Whether all commands that were sent have their complete replies. */
   get isDrained(): boolean {
     const { queue } = this.clientContext;

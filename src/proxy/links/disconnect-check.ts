@@ -9,6 +9,8 @@ import { deliberateCloseReason, type Disconnect } from './link-diagnosis.js';
 export class DisconnectCheck {
   private phase: 'waiting' | 'asking' | 'ended' = 'waiting';
   private readonly endedAtMs: number;
+  private hasRoute = false;
+  private awaitsRoute = false;
 
   /**
    * @param disconnect null if the proxy has closed the link itself
@@ -26,22 +28,26 @@ export class DisconnectCheck {
   /** Called at the start, and whenever the server may be reachable again or the route may have left it. */
   advance(): void {
     const { server } = this.activeLink.link;
+    if (!this.hasRoute && this.activeLink.mayHaveMissedSwitch) return this.requestRoute();
     if (this.clientContext.route.verdictOn(server) === 'leave') return this.end(null);
     if (this.phase !== 'waiting') return;
     this.phase = 'asking';
-    const { forwarding } = this.clientContext.context;
-    if (forwarding === null || !this.activeLink.link.reader.mayHaveMetFence)
-      return server.recheck(() => this.onRole());
-    // Only the group knows whether a migration has fenced the server.
-    forwarding.refresh((hasResponded) => {
-      if (this.phase === 'ended') return;
-      if (hasResponded) server.recheck(() => this.onRole());
-      else this.phase = 'waiting';
-    });
+    server.recheck(() => this.onRole());
   }
 
   cancel(): void {
     this.phase = 'ended';
+  }
+
+  /** Only the group knows whether a migration has fenced the server. */
+  private requestRoute(): void {
+    if (this.awaitsRoute) return;
+    this.awaitsRoute = true;
+    this.clientContext.context.forwarding?.refresh((hasResponded) => {
+      this.awaitsRoute = false;
+      this.hasRoute = hasResponded;
+      if (hasResponded && this.phase !== 'ended') this.advance();
+    });
   }
 
   private onRole(): void {

@@ -462,9 +462,10 @@ export class Upstream implements ActiveLinkOwner, SetupOwner {
   private nextServer(): MonitoredServer | null {
     const { preferred } = this;
     const { route, context } = this.clientContext;
-    // Only the group knows the outcome of the commands in a session, even if a rollback has closed it since.
-    if (context.forwarding !== null && this.lost !== null && this.session.isInGroup)
-      return context.forwarding.group.choose();
+    // Only the side of a session knows the outcome of its commands, even if a migration has closed that side since.
+    const sessionServer = this.lost === null ? null : this.session.server;
+    const side = sessionServer && context.forwarding?.sideWith(sessionServer);
+    if (side !== null && side !== undefined) return side.choose();
     return preferred !== null && route.verdictOn(preferred) === 'use' ? preferred : route.choose();
   }
 

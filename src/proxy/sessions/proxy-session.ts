@@ -167,9 +167,9 @@ export class ProxySession {
     return this.writes > 0;
   }
 
-  /** Whether a session is open in the group, as opposed to the source of a migration. */
-  get isInGroup(): boolean {
-    return this.opened?.server.context.isSource === false;
+  /** The master that has opened the session; null without one. */
+  get server(): MonitoredServer | null {
+    return this.opened?.server ?? null;
   }
 
   /** Sessions are not copied by a migration, so the other side's "no such session" would turn known outcomes into unknown ones. */

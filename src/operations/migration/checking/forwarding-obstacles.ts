@@ -2,20 +2,24 @@
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { formatAddress } from '../../../client/address.js';
 import { REVISION_SECTION } from '../../../instance/administration/acl-and-config-origins.js';
+import { isPasswordRule } from '../../../instance/administration/default-user.js';
 import type { MigrationSide, Shards } from '../migration-side.js';
-import type { Inventory } from '../source/server-inventory.js';
+import { unfencedUsers } from '../source/read-fence.js';
+import type { Inventory, SourceServer } from '../source/server-inventory.js';
 import type { LoginMismatch } from '../source/users-and-settings.js';
 import { isLoopbackHost } from './port-collisions.js';
 
 export interface ForwardingFacts {
   readonly source: Pick<MigrationSide, 'access' | 'hints'>;
+  readonly target: Pick<MigrationSide, 'access' | 'hints'>;
   readonly inventory: Inventory;
   readonly targetShards: Shards;
   readonly logins: readonly LoginMismatch[];
 }
 
 /** The reasons why `forward` refuses. */
-export function forwardingObstacles({ source, inventory, targetShards, logins }: ForwardingFacts): string[] {
+export function forwardingObstacles(facts: ForwardingFacts): string[] {
+  const { source, inventory, targetShards, logins } = facts;
   const { mode, seeds } = source.access;
   const [target] = targetShards.masters;
   const ofLogins = logins.filter(({ overlap }) => overlap !== 'some').map(describeLogin);
@@ -44,7 +48,34 @@ export function forwardingObstacles({ source, inventory, targetShards, logins }:
       : [
           `${formatAddress(local)} is another server on each machine. Give --from an address that all proxies can reach.`,
         ]),
+    ...(source.hints.hasTls === true && facts.target.hints.hasTls !== true
+      ? ['The source has TLS, and the members have no CA with which to verify it.']
+      : []),
     ...ofLogins,
+    ...unevenLogins(facts),
+  ];
+}
+
+/** Redis does not replicate users, and a sentinel has its own password. */
+function unevenLogins({ source: { access }, target, inventory }: ForwardingFacts): string[] {
+  const [master, ...replicas] = inventory.servers;
+  const lacks = ({ users }: SourceServer): boolean =>
+    [...unfencedUsers(master.users ?? new Map())].some(([name, rules]) => {
+      const present = users?.get(name) ?? [];
+      const isOpen = users === null || present.includes('nopass') || !rules.includes('on');
+      return !isOpen && rules.filter(isPasswordRule).some((rule) => !present.includes(rule));
+    });
+  const { password } = access.sentinelCredentials;
+  const isOfSentinelsOnly =
+    access.mode === 'sentinel' &&
+    ![access.serverCredentials.password, target.access.serverCredentials.password].includes(password);
+  return [
+    ...replicas
+      .filter(lacks)
+      .map(({ name }) => `${name} lacks a user or password of its master, so a failover would lock clients out.`),
+    ...(isOfSentinelsOnly
+      ? ["The sentinels have a password of their own. Add the group's there, and give that one to this command."]
+      : []),
   ];
 }
 

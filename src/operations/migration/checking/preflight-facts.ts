@@ -41,7 +41,7 @@ export interface Facts {
   readonly sample: readonly SampledKey[];
   readonly isSampleComplete: boolean;
   readonly access: AccessPlan;
-  readonly source: ForwardingFacts['source'];
+  readonly sides: Pick<ForwardingFacts, 'source' | 'target'>;
   readonly portCollisions: readonly string[];
   readonly target: TargetFacts;
 }
@@ -80,7 +80,7 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
   return {
     shards,
     inventory,
-    source,
+    sides: { source, target },
     portCollisions: await portCollisions(source, inventory, members, target.hints.members?.shardCount),
     commands,
     infos: inventory.servers.slice(0, shards.masters.length).map(({ info }) => info),

@@ -345,8 +345,8 @@ const usersAndSettings: Rule = function* ({ access: { subjects, remarks, addsSyn
     );
 };
 
-const forwarding: Rule = function* ({ source, inventory, target, access: { logins } }) {
-  const obstacles = forwardingObstacles({ source, inventory, targetShards: target.state.shards, logins });
+const forwarding: Rule = function* ({ sides, inventory, target, access: { logins } }) {
+  const obstacles = forwardingObstacles({ ...sides, inventory, targetShards: target.state.shards, logins });
   for (const text of obstacles) yield finding('warning', 'forwarding', `The proxies cannot forward. ${text}`);
   for (const text of forwardingWarnings(logins)) yield finding('warning', 'forwarding', text);
 };

@@ -1,6 +1,7 @@
 /** A migration from a Sentinel group to members of `vedette serve` with a sidecar, whose steps and faults a test or a seed chooses. */
 import { setImmediate } from 'node:timers/promises';
 import { runVedette } from '../../../../src/apps/vedette/program.js';
+import type { CommandSpec } from '../../../../src/engine/server/dispatch/command.js';
 import { PASSWORD, ServedWorld } from '../../../simulator/serve/served-world.js';
 import { basicServerLines, MASTER_NAME, SENTINEL_PORT, SERVER_PORT } from '../../../simulator/world/simulated-sentinels.js';
 import { ScriptedTerminal } from '../../../support/scripted-terminal.js';
@@ -13,6 +14,16 @@ const HURRY_MS = 150;
 const STEP_LIMIT_MS = 90_000;
 const SOURCES = ['s1', 's2'];
 const SIDECAR = 'side';
+
+const NO_SESSIONS: CommandSpec = {
+  name: 'session',
+  summary: 'Replies as Redis does.',
+  since: '7.2.0',
+  group: 'connection',
+  arity: -1,
+  flags: ['no_auth', 'loading', 'stale'],
+  handler: ({ reply }) => reply.error("ERR unknown command 'SESSION'"),
+};
 
 export interface RunningStep {
   /** Null while it runs, and after a kill. */
@@ -41,7 +52,9 @@ export class ForwardedMigration {
     const { components } = world;
     this.password = password;
     const common = [`requirepass ${password}`, `masterauth ${password}`, 'repl-backlog-size 4mb'];
-    if (!hasSessions) common.push('rename-command SESSION ""');
+    components.onComposed.push(({ name }, { server }) => {
+      if (!hasSessions && SOURCES.includes(name)) server.commands.registerUnlisted(NO_SESSIONS);
+    });
     for (const name of SOURCES) {
       const lines = [...basicServerLines(name === 's1' ? null : components.address('s1')), ...common];
       components.add({ name, kind: 'server', port: SERVER_PORT, lines });

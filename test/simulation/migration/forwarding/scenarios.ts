@@ -1,5 +1,5 @@
 /** The scripted runs that the tests and the mutations share. Each throws if the application sees a violation. */
-import { ForwardedMigration } from './forwarded-migration.js';
+import { ForwardedMigration, type SourceOptions } from './forwarded-migration.js';
 
 /** Resolves to the longest wait of a write until the cutover has ended. */
 export async function thereAndBack(migration = new ForwardedMigration('there and back')): Promise<number> {
@@ -15,8 +15,8 @@ export async function thereAndBack(migration = new ForwardedMigration('there and
 }
 
 /** The sidecar misses a cutover and a rollback. Resolves to the output of the cutover. */
-export async function missedSwitches(): Promise<string> {
-  const migration = new ForwardedMigration('missed');
+export async function missedSwitches(source: SourceOptions = {}): Promise<string> {
+  const migration = new ForwardedMigration('missed', source);
   await migration.moveApplication();
   migration.isolateSidecar(1500);
   const output = await migration.run(0, 'cutover');

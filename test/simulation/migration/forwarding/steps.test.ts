@@ -44,7 +44,9 @@ test('`check` names a different password, and `forward` refuses it until the sou
   const migration = await following('old');
   expect(await migration.run(0, 'check')).toMatch(/cannot forward. The user "default" has no password that both/);
   expect(await migration.run(1, 'forward')).toContain('ACL SETUSER default >PASSWORD');
-  for (const name of ['s1', 's2']) migration.connect(name)('ACL', 'SETUSER', 'default', `>${PASSWORD}`);
+  migration.connect('s1')('ACL', 'SETUSER', 'default', `>${PASSWORD}`);
+  expect(await migration.run(1, 'forward')).toContain('a failover would lock clients out');
+  migration.connect('s2')('ACL', 'SETUSER', 'default', `>${PASSWORD}`);
   expect(await migration.run(0, 'forward')).toContain('fail from the cutover on');
   expect(migration.connect('a')('INCR', 'n')).toBe(1);
 });
