@@ -51,7 +51,10 @@ async function measure(source, members) {
   });
 }
 
-const engine = { server: oracleProgramPath('redis8', 'server'), sentinel: oracleProgramPath('redis8', 'sentinel') };
+const engine = {
+  server: oracleProgramPath('redis8', 'server'),
+  sentinel: oracleProgramPath('redis8', 'sentinel'),
+};
 const source = await startSentinelTopology(platform, {
   servers: [engine, engine],
   sentinels: [engine, engine, engine],

@@ -118,8 +118,14 @@ export const PARTS = {
   ],
   // `vedette migrate` from Redis, Valkey and Vedette, with a kill in each step.
   migrations: [
-    ...within('simulation/migration', 'migration datasets fence served-groups forwarding/steps forwarding/random'),
-    ...within('integration/migration', 'safety steps forwarding sharding other-sources old-redis managed-services'),
+    ...within(
+      'simulation/migration',
+      'migration datasets fence served-groups forwarding/steps forwarding/random',
+    ),
+    ...within(
+      'integration/migration',
+      'safety steps forwarding sharding other-sources old-redis managed-services',
+    ),
   ],
   // Further cases of `up`, `control`, `compare`, `vedette-cli` and the cluster manager.
   tools: [

@@ -68,7 +68,8 @@ export class MovingService {
     this.maxWaitMs = 0;
     await step();
     const [count, jobs] = [this.count + 20, this.addedJobs + 20];
-    while (this.problems.length === 0 && (this.count < count || !this.completedJobs.has(jobs))) await sleep(PAUSE_MS);
+    while (this.problems.length === 0 && (this.count < count || !this.completedJobs.has(jobs)))
+      await sleep(PAUSE_MS);
     return this.maxWaitMs;
   }
 

@@ -31,7 +31,8 @@ import type { Session } from './session.js';
 /** `@`, the first byte of the line that reports the session's number of writes to the proxy. No RESP reply begins with it. */
 const WRITE_COUNT_PREFIX = 64;
 /** The errors after which the proxy resends a command. */
-const TEMPORARY_REFUSAL = /^(?:EXECABORT .*: )?(?:NOREPLICAS|NOTLEADING|LOADING|MISCONF|MIGRATING This server is closed\.) /;
+const TEMPORARY_REFUSAL =
+  /^(?:EXECABORT .*: )?(?:NOREPLICAS|NOTLEADING|LOADING|MISCONF|MIGRATING This server is closed\.) /;
 
 /**
  * A mark with the session's full id is sent this often, because a replica that has dropped a session for lack of memory can restore it only

@@ -6,7 +6,7 @@ import { bytesFromText } from '../../base/resp/ascii.js';
 import type { ForwardingSource } from '../../base/resp/migration-route.js';
 import { listed } from '../../base/text/format.js';
 import { isForwarding } from '../../instance/migration/migration-record.js';
-import { forwardingObstacles, forwardingWarnings } from './checking/forwarding-obstacles.js';
+import { forwardingBlockers, forwardingWarnings } from './checking/forwarding-blockers.js';
 import { retrying, type MigrationContext, type TargetContext } from './context.js';
 import { refuse, unavailable } from './errors.js';
 import type { Confirm } from './rollback.js';
@@ -78,8 +78,8 @@ async function expectForwardable(context: MigrationContext): Promise<string[]> {
   await new SourceIdentity(source, state).expect(await source.shards(), inventory);
   if (phase === 'importing') await copyAccess(context, state);
   const { logins } = await planAccess(context, state);
-  const obstacles = forwardingObstacles({ source, target, inventory, targetShards: state.shards, logins });
-  if (obstacles.length > 0) refuse(`The proxies cannot forward. ${obstacles.join(' ')}`);
+  const blockers = forwardingBlockers({ source, target, inventory, targetShards: state.shards, logins });
+  if (blockers.length > 0) refuse(`The proxies cannot forward. ${blockers.join(' ')}`);
   return forwardingWarnings(logins);
 }
 

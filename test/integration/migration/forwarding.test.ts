@@ -27,14 +27,29 @@ test(
     });
     onTestFinished(() => source.close());
     const members = await formed();
-    members.start(SIDECAR, THREE, '--proxy-only', '--bind', members.hostOf(SIDECAR), '--port', String(members.port));
+    members.start(
+      SIDECAR,
+      THREE,
+      '--proxy-only',
+      '--bind',
+      members.hostOf(SIDECAR),
+      '--port',
+      String(members.port),
+    );
     await members.untilReady(SIDECAR);
-    const step = stepsBetween(`redis://:secret@${nameOf(source.sentinels[0])}`, `redis://:secret@${members.nameOf(1)}`);
+    const step = stepsBetween(
+      `redis://:secret@${nameOf(source.sentinels[0])}`,
+      `redis://:secret@${members.nameOf(1)}`,
+    );
     expect(await step('check').exits()).not.toContain('cannot forward');
     await step('follow').prints('Following');
     expect(await step('forward').exits()).toContain('at 4 proxies');
 
-    const service = new MovingService({ host: members.hostOf(SIDECAR), port: members.port, password: 'secret' });
+    const service = new MovingService({
+      host: members.hostOf(SIDECAR),
+      port: members.port,
+      password: 'secret',
+    });
     onTestFinished(() => service.close());
     const moves = async (run: () => Promise<unknown>): Promise<void> => {
       await service.longestWaitDuring(run);

@@ -23,7 +23,11 @@ const MUTATIONS: Record<string, [Rule, () => Promise<unknown>, () => Patch[]]> =
   'a proxy sends the commands in flight to the other side too': [
     'each-command-once',
     thereAndBack,
-    () => all(leaveWithoutReplies(), patch(ActiveLink, 'toLostLink', () => () => null)),
+    () =>
+      all(
+        leaveWithoutReplies(),
+        patch(ActiveLink, 'toLostLink', () => () => null),
+      ),
   ],
   "a proxy takes the fence's errors for its clients' own": [
     'no-errors',

@@ -17,7 +17,7 @@ import { planAccess, type AccessPlan } from '../target/acl-and-config-copy.js';
 import { TargetMigrationState } from '../target/target-migration-state.js';
 import type { KeyName } from '../verify.js';
 import { commandUseOf, type CommandUse } from './source-command-usage.js';
-import type { ForwardingFacts } from './forwarding-obstacles.js';
+import type { ForwardingFacts } from './forwarding-blockers.js';
 import { portCollisions } from './port-collisions.js';
 import { DENIAL, denialsAt, READS, type Denials } from './denied-command-probes.js';
 

@@ -17,7 +17,7 @@ import { isOldRedis } from '../source/legacy-redis-versions.js';
 import { maxUnsplitReplyBytes } from '../source/value-reader.js';
 import { describeKey } from '../verifying/difference-messages.js';
 import { countedBytes, memoryError } from './target-memory-capacity.js';
-import { forwardingObstacles, forwardingWarnings } from './forwarding-obstacles.js';
+import { forwardingBlockers, forwardingWarnings } from './forwarding-blockers.js';
 import type { Facts } from './preflight-facts.js';
 import {
   describeDenials,
@@ -346,8 +346,8 @@ const usersAndSettings: Rule = function* ({ access: { subjects, remarks, addsSyn
 };
 
 const forwarding: Rule = function* ({ sides, inventory, target, access: { logins } }) {
-  const obstacles = forwardingObstacles({ ...sides, inventory, targetShards: target.state.shards, logins });
-  for (const text of obstacles) yield finding('warning', 'forwarding', `The proxies cannot forward. ${text}`);
+  const blockers = forwardingBlockers({ ...sides, inventory, targetShards: target.state.shards, logins });
+  for (const text of blockers) yield finding('warning', 'forwarding', `The proxies cannot forward. ${text}`);
   for (const text of forwardingWarnings(logins)) yield finding('warning', 'forwarding', text);
 };
 

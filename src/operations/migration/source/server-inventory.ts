@@ -255,8 +255,5 @@ function isConnectedReplica({ info }: SourceServer): boolean {
 function areRelated(known: SourceServer, other: SourceServer): boolean {
   const [histories, otherHistories] = [known, other].map(({ info }) => serverFactsIn(info).histories);
   const nodeId = nodeIdOf(other);
-  return (
-    known.nodes.some(({ id }) => id === nodeId) ||
-    sharedPoint(histories, otherHistories) !== null
-  );
+  return known.nodes.some(({ id }) => id === nodeId) || sharedPoint(histories, otherHistories) !== null;
 }

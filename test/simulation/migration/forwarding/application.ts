@@ -82,10 +82,12 @@ export class Application {
     for (const { key, acknowledged } of this.logs) {
       const values = key === 'jobs' ? listAt('done').concat(listAt(key)) : listAt(key);
       const repeated = values.find((value, index) => index > 0 && value <= values[index - 1]);
-      if (repeated !== undefined) this.fail('each-command-once', `${key} has ${repeated} twice, or out of order`);
+      if (repeated !== undefined)
+        this.fail('each-command-once', `${key} has ${repeated} twice, or out of order`);
       const present = new Set(values);
       for (const [value, atMs] of acknowledged)
-        if (!present.has(value) && !this.mayBeLost(atMs)) this.fail('each-command-once', `${key} lacks ${value}`);
+        if (!present.has(value) && !this.mayBeLost(atMs))
+          this.fail('each-command-once', `${key} lacks ${value}`);
       if (acknowledged.size === 0) this.fail('no-errors', `${key} has had no write`);
     }
     if (this.crashesMs.length === 0 && String(this.jobs) !== String(listAt('done')))
@@ -107,7 +109,10 @@ export class Application {
         log.acknowledged.set(Number(value), this.world.nowMs);
         this.maxLatencyMs = Math.max(this.maxLatencyMs, this.world.nowMs - sentAtMs);
         if (key !== 'jobs' && replies.at(-1) !== value && !this.isExcused)
-          this.fail('current-reads', `${key} ends with ${String(replies.at(-1))} after the write of ${value}`);
+          this.fail(
+            'current-reads',
+            `${key} ends with ${String(replies.at(-1))} after the write of ${value}`,
+          );
       });
     });
     return log;
@@ -138,12 +143,17 @@ export class Application {
     const connection = this.connect(host);
     connection.ask(['XREAD', 'BLOCK', '0', 'STREAMS', 'quiet', '0'], (error, reply) => {
       if (this.isExcused) return this.waitForEntries(host);
-      this.fail(error === null ? 'no-errors' : 'open-connections', `XREAD at ${host}: ${String(error ?? reply)}`);
+      this.fail(
+        error === null ? 'no-errors' : 'open-connections',
+        `XREAD at ${host}: ${String(error ?? reply)}`,
+      );
     });
   }
 
   private publish(host: string): void {
-    this.repeat(host, [], (send) => send([['PUBLISH', 'news', String(++this.message.published)]], () => undefined));
+    this.repeat(host, [], (send) =>
+      send([['PUBLISH', 'news', String(++this.message.published)]], () => undefined),
+    );
   }
 
   private subscribe(host: string): void {
@@ -181,7 +191,8 @@ export class Application {
           }
           const failure = replies.flat().find((each) => each instanceof ReplyError);
           if (failure === undefined) then(replies);
-          else if (!this.isExcused) this.fail('no-errors', `${String(commands)} at ${host}: ${failure.message}`);
+          else if (!this.isExcused)
+            this.fail('no-errors', `${String(commands)} at ${host}: ${failure.message}`);
           const delayMs = this.world.nowMs < this.hurriesUntilMs ? 0 : INTERVAL_MS;
           this.process.timers.after(delayMs, () => this.isStopped || step(send));
         });

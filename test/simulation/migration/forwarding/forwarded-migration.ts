@@ -3,7 +3,12 @@ import { setImmediate } from 'node:timers/promises';
 import { runVedette } from '../../../../src/apps/vedette/program.js';
 import type { CommandSpec } from '../../../../src/engine/server/dispatch/command.js';
 import { PASSWORD, ServedWorld } from '../../../simulator/serve/served-world.js';
-import { basicServerLines, MASTER_NAME, SENTINEL_PORT, SERVER_PORT } from '../../../simulator/world/simulated-sentinels.js';
+import {
+  basicServerLines,
+  MASTER_NAME,
+  SENTINEL_PORT,
+  SERVER_PORT,
+} from '../../../simulator/world/simulated-sentinels.js';
 import { ScriptedTerminal } from '../../../support/scripted-terminal.js';
 import { connect, formed, THREE } from '../../../support/served-calls.js';
 import { Application } from './application.js';
@@ -96,7 +101,8 @@ export class ForwardedMigration {
     const from = `redis://:${this.password}@${components.address('sentinel')}:${SENTINEL_PORT}`;
     const sides = ['--from', from, '--to', `redis://:${PASSWORD}@a,b,c`, '--timeout', '1s', '--wait', '5s'];
     const end = (how: string): void => {
-      if (running.isAlive) this.note(`${line} ${how}\n${running.output.replace(/^(?=.)/gm, '    ')}`.trimEnd());
+      if (running.isAlive)
+        this.note(`${line} ${how}\n${running.output.replace(/^(?=.)/gm, '    ')}`.trimEnd());
       running.isAlive = false;
       process.kill();
     };
@@ -129,14 +135,15 @@ export class ForwardedMigration {
   /** Resolves to the output. A follower has the status null, and keeps running. */
   async run(status: number | null, line: string): Promise<string> {
     const running = await this.finish(this.start(line));
-    if (running.status !== status) throw new Error(`${line} has the status ${running.status}: ${running.output}`);
+    if (running.status !== status)
+      throw new Error(`${line} has the status ${running.status}: ${running.output}`);
     return running.output.replaceAll(/\s+/g, ' ');
   }
 
   /** @throws Error as soon as the application sees a violation */
   async pass(ms: number, isDone = (): boolean => false): Promise<void> {
     const { world } = this;
-    for (const endMs = world.nowMs + ms; world.nowMs < endMs && !isDone(); ) {
+    for (const endMs = world.nowMs + ms; world.nowMs < endMs && !isDone();) {
       world.advance(TICK_MS);
       await setImmediate();
       if (this.failures.length > 0) throw this.failures[0];
@@ -160,7 +167,10 @@ export class ForwardedMigration {
     application.stop();
     await this.pass(30_000, () => application.isIdle);
     await this.pass(100);
-    const request = side === 'source' ? this.connect(this.sourceMaster) : connect(this.world, this.world.masters[0], 16_379);
+    const request =
+      side === 'source'
+        ? this.connect(this.sourceMaster)
+        : connect(this.world, this.world.masters[0], 16_379);
     request('AUTH', PASSWORD);
     application.checkData((key) => (request('LRANGE', key, '0', '-1') as string[]).map(Number));
     this.expectNoViolation();
@@ -181,7 +191,11 @@ export class ForwardedMigration {
 
   switchSourceMaster(): void {
     this.note('the source switches over');
-    this.world.components.send('sentinel', ['SENTINEL', 'FAILOVER', MASTER_NAME, 'COORDINATED'], () => undefined);
+    this.world.components.send(
+      'sentinel',
+      ['SENTINEL', 'FAILOVER', MASTER_NAME, 'COORDINATED'],
+      () => undefined,
+    );
   }
 
   /** The server returns as a replica when the sentinel has replaced it. */
@@ -196,7 +210,10 @@ export class ForwardedMigration {
       if (successor === '') return this.after(200, restart);
       const member = components.member(name);
       const path = member.configPath;
-      member.host.disk.put(path, `${member.fileText(path)}\nreplicaof ${components.address(successor)} ${SERVER_PORT}\n`);
+      member.host.disk.put(
+        path,
+        `${member.fileText(path)}\nreplicaof ${components.address(successor)} ${SERVER_PORT}\n`,
+      );
       components.restart(name);
     };
     this.after(200, restart);

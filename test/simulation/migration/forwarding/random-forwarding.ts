@@ -33,7 +33,8 @@ export async function runForwardedMigration(seed: number): Promise<ForwardedMigr
   };
   const insist = async (line: string, between = (): Promise<void> => migration.pass(500)): Promise<void> => {
     for (let count = 0; (await migration.finish(migration.start(line))).status !== 0; count++) {
-      if (count === MAX_ATTEMPTS) throw new Error([`way-out: ${line} keeps failing`, ...migration.log].join('\n'));
+      if (count === MAX_ATTEMPTS)
+        throw new Error([`way-out: ${line} keeps failing`, ...migration.log].join('\n'));
       await between();
     }
   };

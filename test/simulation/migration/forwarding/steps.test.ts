@@ -28,21 +28,32 @@ test('the proxies forward only between `forward` and `forward --stop`', async ()
 
 test('a connection keeps its login, database, name and open transaction through both switches', async () => {
   const migration = await following();
-  for (const name of ['s1', 's2']) migration.connect(name)('ACL', 'SETUSER', 'shop', 'on', '>word', '~*', '+@all', '-keys');
+  for (const name of ['s1', 's2'])
+    migration.connect(name)('ACL', 'SETUSER', 'shop', 'on', '>word', '~*', '+@all', '-keys');
   await migration.run(0, 'forward');
   const client = migration.connect('side');
-  for (const line of ['AUTH shop word', 'SELECT 3', 'CLIENT SETNAME till', 'SET n 1']) client(...line.split(' '));
-  for (const [step, count] of [['cutover', 2], ['rollback --yes', 3]] as const) {
+  for (const line of ['AUTH shop word', 'SELECT 3', 'CLIENT SETNAME till', 'SET n 1'])
+    client(...line.split(' '));
+  for (const [step, count] of [
+    ['cutover', 2],
+    ['rollback --yes', 3],
+  ] as const) {
     // A denial that the client has earned itself is no sign of a fence.
     expect([client('KEYS', '*'), client('MULTI'), client('INCR', 'n')]).toEqual(['NOPERM', 'OK', 'QUEUED']);
     await migration.run(0, step);
-    expect([client('EXEC'), client('ACL', 'WHOAMI'), client('CLIENT', 'GETNAME')]).toEqual([[count], 'shop', 'till']);
+    expect([client('EXEC'), client('ACL', 'WHOAMI'), client('CLIENT', 'GETNAME')]).toEqual([
+      [count],
+      'shop',
+      'till',
+    ]);
   }
 });
 
 test('`check` names a different password, and `forward` refuses it until the source accepts that of the group', async () => {
   const migration = await following('old');
-  expect(await migration.run(0, 'check')).toMatch(/cannot forward. The user "default" has no password that both/);
+  expect(await migration.run(0, 'check')).toMatch(
+    /cannot forward. The user "default" has no password that both/,
+  );
   expect(await migration.run(1, 'forward')).toContain('ACL SETUSER default >PASSWORD');
   migration.connect('s1')('ACL', 'SETUSER', 'default', `>${PASSWORD}`);
   expect(await migration.run(1, 'forward')).toContain('a failover would lock clients out');
@@ -55,7 +66,9 @@ test('`forward` names a proxy that cannot reach the source, and leaves the forwa
   const migration = await following();
   const { virtualWorld } = migration.world;
   virtualWorld.network.partition(['side'], ['s1']);
-  expect(await migration.run(1, 'forward')).toMatch(new RegExp(`${virtualWorld.host('side').address}.*Forwarding is off`));
+  expect(await migration.run(1, 'forward')).toMatch(
+    new RegExp(`${virtualWorld.host('side').address}.*Forwarding is off`),
+  );
   expect(migration.connect('a')('INCR', 'n')).toBe('MIGRATING');
 });
 
@@ -66,7 +79,9 @@ test('a cutover names the clients that are still connected to the source, and do
   migration.connect('a')('CLIENT', 'SETNAME', 'moved');
   expect(await migration.run(1, 'cutover --writers-stopped')).toContain('needs its fence');
   const output = await migration.run(0, 'cutover');
-  expect(output).toMatch(/NOREPLICAS, and their reads with NOPERM: [\d.]+ \(reports\), user default, 1 connection The/);
+  expect(output).toMatch(
+    /NOREPLICAS, and their reads with NOPERM: [\d.]+ \(reports\), user default, 1 connection The/,
+  );
 });
 
 test('a client that has written is disconnected if the source is lost, because the copy may lack its write', async () => {
@@ -97,8 +112,18 @@ test('a clone of a forwarding target does not forward', async () => {
 test('`check` names the ports that a member would share with the source, and a sharded target cannot forward', async () => {
   const { world } = new ForwardedMigration('ports');
   const run = (step: string, to: string) =>
-    runVedetteIn(world.virtualWorld, ['migrate', step, '--from', `redis://:${PASSWORD}@sentinel:26379`, '--to', `redis://:${PASSWORD}@${to}`]);
-  for (const [host, port] of [['s1', 6379], ['sentinel', 26_379]] as const)
+    runVedetteIn(world.virtualWorld, [
+      'migrate',
+      step,
+      '--from',
+      `redis://:${PASSWORD}@sentinel:26379`,
+      '--to',
+      `redis://:${PASSWORD}@${to}`,
+    ]);
+  for (const [host, port] of [
+    ['s1', 6379],
+    ['sentinel', 26_379],
+  ] as const)
     expect(await run('check', host)).toEqual({
       status: 2,
       output: expect.stringContaining(`The member ${host} needs the port ${port},`),

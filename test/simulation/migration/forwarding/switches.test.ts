@@ -8,6 +8,9 @@ test('a cutover is one slow reply to an application, and it notices no rollback 
   expect(migration.log.join()).toContain('No application is connected to the source.');
 });
 
-test.each([false, true])('a proxy that has missed a switch meets the fence or the gate, and follows (source with sessions: %s)', async (hasSessions) => {
-  expect(await missedSwitches({ hasSessions })).toContain('have not left the source');
-});
+test.each([false, true])(
+  'a proxy that has missed a switch meets the fence or the gate, and follows (source with sessions: %s)',
+  async (hasSessions) => {
+    expect(await missedSwitches({ hasSessions })).toContain('have not left the source');
+  },
+);

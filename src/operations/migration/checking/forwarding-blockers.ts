@@ -18,7 +18,7 @@ export interface ForwardingFacts {
 }
 
 /** The reasons why `forward` refuses. */
-export function forwardingObstacles(facts: ForwardingFacts): string[] {
+export function forwardingBlockers(facts: ForwardingFacts): string[] {
   const { source, inventory, targetShards, logins } = facts;
   const { mode, seeds } = source.access;
   const [target] = targetShards.masters;
@@ -72,9 +72,13 @@ function unevenLogins({ source: { access }, target, inventory }: ForwardingFacts
   return [
     ...replicas
       .filter(lacks)
-      .map(({ name }) => `${name} lacks a user or password of its master, so a failover would lock clients out.`),
+      .map(
+        ({ name }) => `${name} lacks a user or password of its master, so a failover would lock clients out.`,
+      ),
     ...(isOfSentinelsOnly
-      ? ["The sentinels have a password of their own. Add the group's there, and give that one to this command."]
+      ? [
+          "The sentinels have a password of their own. Add the group's there, and give that one to this command.",
+        ]
       : []),
   ];
 }
