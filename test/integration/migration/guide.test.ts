@@ -53,6 +53,7 @@ test(
     expectShown('follow', follower.output);
     await expect(clientAt(members, 3).get('key:1')).rejects.toThrow('MIGRATING');
     await run('forward');
+    expect(await start('vedette status a.example').exits()).toMatch(/^MIGRATING/);
     process.kill((await masterOf(members, 2)).pid, 'SIGKILL');
     const client = clientAt(members, 3, { username: 'shop', password: 'word' });
     expect([await client.incr('counter'), await send(source, 'GET counter')]).toEqual([1, '1']);

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { copyDirectory } from '../../simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
-import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
+import { call, connect, formed, THREE, untilReady } from '../../support/served-calls.js';
 import { runVedetteIn } from '../../support/virtual-commands.js';
 
 /** From the group of `a` to that of `t`. A follower has the status null. Resolves to the output. */
@@ -51,6 +51,25 @@ test('a fenced group refuses reads at every member until the rollback', async ()
     expect.not.stringMatching(/shop|unfenced/),
   ]);
   await run(world, 0, 'abort --yes');
+});
+
+test('the clients of the target are forwarded to a group, through its failover and both switches', async () => {
+  const world = await following();
+  await run(world, 0, 'forward');
+  const client = connect(world, 't');
+  client('AUTH', PASSWORD);
+  expect([client('INCR', 'key'), call(world, 'b', 'GET', 'key')]).toEqual([2, '2']);
+  world.killComponent(
+    world.masters.find((host) => host !== 't')!,
+    'server',
+  );
+  expect(client('INCR', 'key')).toBe(3);
+  world.advance(3000);
+  await run(world, null, 'follow');
+  await run(world, 0, 'cutover');
+  expect(client('INCR', 'key')).toBe(4);
+  await run(world, 0, 'rollback --yes');
+  expect([client('INCR', 'key'), call(world, 'c', 'GET', 'key')]).toEqual([5, '5']);
 });
 
 test('a group that was separated from the target has no migration', async () => {

@@ -4,7 +4,6 @@ import { formatAddress } from '../../../client/address.js';
 import { REVISION_SECTION } from '../../../instance/administration/acl-and-config-origins.js';
 import { isPasswordRule } from '../../../instance/administration/default-user.js';
 import type { MigrationSide, Shards } from '../migration-side.js';
-import { unfencedUsers } from '../source/read-fence.js';
 import type { Inventory, SourceServer } from '../source/server-inventory.js';
 import type { LoginMismatch } from '../source/users-and-settings.js';
 import { isLoopbackHost } from './port-collisions.js';
@@ -59,12 +58,12 @@ export function forwardingBlockers(facts: ForwardingFacts): string[] {
 /** Redis does not replicate users, and a sentinel has its own password. */
 function unevenLogins({ source: { access }, target, inventory }: ForwardingFacts): string[] {
   const [master, ...replicas] = inventory.servers;
-  const lacks = ({ users }: SourceServer): boolean =>
-    [...unfencedUsers(master.users ?? new Map())].some(([name, rules]) => {
-      const present = users?.get(name) ?? [];
-      const isOpen = users === null || present.includes('nopass') || !rules.includes('on');
-      return !isOpen && rules.filter(isPasswordRule).some((rule) => !present.includes(rule));
-    });
+  const passwordsAt = ({ users }: SourceServer): readonly string[] =>
+    users?.get('default')?.filter(isPasswordRule) ?? ['nopass'];
+  const lacks = (replica: SourceServer): boolean =>
+    master.users !== null &&
+    !passwordsAt(replica).includes('nopass') &&
+    passwordsAt(master).some((rule) => !passwordsAt(replica).includes(rule));
   const { password } = access.sentinelCredentials;
   const isOfSentinelsOnly =
     access.mode === 'sentinel' &&
@@ -73,7 +72,8 @@ function unevenLogins({ source: { access }, target, inventory }: ForwardingFacts
     ...replicas
       .filter(lacks)
       .map(
-        ({ name }) => `${name} lacks a user or password of its master, so a failover would lock clients out.`,
+        ({ name }) =>
+          `${name} lacks a password of its master's user default, so a failover would lock clients out.`,
       ),
     ...(isOfSentinelsOnly
       ? [

@@ -193,7 +193,8 @@ export class Application {
           if (failure === undefined) then(replies);
           else if (!this.isExcused)
             this.fail('no-errors', `${String(commands)} at ${host}: ${failure.message}`);
-          const delayMs = this.world.nowMs < this.hurriesUntilMs ? 0 : INTERVAL_MS;
+          const delayMs =
+            this.world.nowMs < this.hurriesUntilMs ? this.process.random.integer(2) : INTERVAL_MS;
           this.process.timers.after(delayMs, () => this.isStopped || step(send));
         });
     };

@@ -15,9 +15,10 @@ import { Application } from './application.js';
 
 const TICK_MS = 2;
 /** A switch begins within this time of its step's start. */
-const HURRY_MS = 150;
+const HURRY_MS = 250;
 const STEP_LIMIT_MS = 90_000;
 const SOURCES = ['s1', 's2'];
+export const REPLICA_PORT = 6380;
 const SIDECAR = 'side';
 
 const NO_SESSIONS: CommandSpec = {
@@ -42,6 +43,7 @@ export interface SourceOptions {
   /** Without sessions the source stands for Redis. */
   readonly hasSessions?: boolean;
   readonly password?: string;
+  readonly hasSentinel?: boolean;
 }
 
 export class ForwardedMigration {
@@ -49,10 +51,14 @@ export class ForwardedMigration {
   readonly log: string[] = [];
   application: Application | null = null;
   private readonly password: string;
+  private readonly from: string;
   private readonly failures: unknown[] = [];
   private stepCount = 0;
 
-  constructor(seed: string, { hasSessions = false, password = PASSWORD }: SourceOptions = {}) {
+  constructor(
+    seed: string,
+    { hasSessions = false, password = PASSWORD, hasSentinel = true }: SourceOptions = {},
+  ) {
     const world = (this.world = formed(THREE, new ServedWorld({ seed })));
     const { components } = world;
     this.password = password;
@@ -72,8 +78,9 @@ export class ForwardedMigration {
       `sentinel down-after-milliseconds ${MASTER_NAME} 1000`,
     ];
     world.advance(300);
-    components.add({ name: 'sentinel', kind: 'sentinel', port: SENTINEL_PORT, lines });
-    world.startSidecarProxy(SIDECAR, THREE);
+    if (hasSentinel) components.add({ name: 'sentinel', kind: 'sentinel', port: SENTINEL_PORT, lines });
+    this.from = hasSentinel ? `${components.address('sentinel')}:${SENTINEL_PORT}` : components.address('s1');
+    world.startSidecarProxy(SIDECAR, THREE, { proxy: { replicaPort: REPLICA_PORT } });
     world.advance(1500);
   }
 
@@ -95,10 +102,10 @@ export class ForwardedMigration {
   }
 
   start(line: string): RunningStep {
-    const { virtualWorld, components } = this.world;
+    const { virtualWorld } = this.world;
     const process = virtualWorld.createProcess(`migrate-${++this.stepCount}`, { host: 'operator' });
     const terminal = new ScriptedTerminal(false);
-    const from = `redis://:${this.password}@${components.address('sentinel')}:${SENTINEL_PORT}`;
+    const from = `redis://:${this.password}@${this.from}`;
     const sides = ['--from', from, '--to', `redis://:${PASSWORD}@a,b,c`, '--timeout', '1s', '--wait', '5s'];
     const end = (how: string): void => {
       if (running.isAlive)

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { copyDirectory } from '../../../simulator/serve/mistakes.js';
 import { PASSWORD } from '../../../simulator/serve/served-world.js';
-import { call, formed, untilReady } from '../../../support/served-calls.js';
+import { call, connect, formed, untilReady } from '../../../support/served-calls.js';
 import { runVedetteIn } from '../../../support/virtual-commands.js';
-import { ForwardedMigration } from './forwarded-migration.js';
+import { ForwardedMigration, REPLICA_PORT } from './forwarded-migration.js';
+import { thereAndBack } from './scenarios.js';
 
 async function following(password?: string): Promise<ForwardedMigration> {
   const migration = new ForwardedMigration('steps', { password });
@@ -130,4 +131,29 @@ test('`check` names the ports that a member would share with the source, and a s
     });
   formed({ members: ['x', 'y', 'z'], shardCount: 2 }, world);
   expect((await run('check', 'x')).output).toContain('The target has shards');
+});
+
+test('an application moves from a server without sentinels, and back', async () => {
+  expect(await thereAndBack(new ForwardedMigration('plain', { hasSentinel: false }))).toBeLessThan(500);
+});
+
+test('the replica port reads from the source until the cutover, and refuses writes', async () => {
+  const migration = await following();
+  await migration.run(0, 'forward');
+  const [writer, reader] = [migration.connect('a'), connect(migration.world, 'side', REPLICA_PORT)];
+  reader('AUTH', PASSWORD);
+  expect([writer('INCR', 'n'), reader('GET', 'n'), reader('INCR', 'n')]).toEqual([1, '1', 'READONLY']);
+  await migration.run(0, 'cutover');
+  expect(writer('INCR', 'n')).toBe(2);
+  await migration.pass(100);
+  expect(reader('GET', 'n')).toBe('2');
+});
+
+test('a script that a client has loaded at the source runs in the group', async () => {
+  const migration = await following();
+  await migration.run(0, 'forward');
+  const client = migration.connect('side');
+  const digest = String(client('SCRIPT', 'LOAD', "return redis.call('INCR', 'n')"));
+  await migration.run(0, 'cutover');
+  expect(client('EVALSHA', digest, '0')).toBe(1);
 });
