@@ -5,7 +5,9 @@
 import { bytesFromText } from '../../base/resp/ascii.js';
 import type { ForwardingSource } from '../../base/resp/migration-route.js';
 import { listed } from '../../base/text/format.js';
-import { isForwarding } from '../../instance/migration/migration-record.js';
+import { formatAddress } from '../../client/address.js';
+import { ReplyError } from '../../client/reply.js';
+import { isForwarding, MIGRATION_COMMAND } from '../../instance/migration/migration-record.js';
 import { forwardingBlockers, forwardingWarnings } from './checking/forwarding-blockers.js';
 import { retrying, type MigrationContext, type TargetContext } from './context.js';
 import { refuse, unavailable } from './errors.js';
@@ -13,7 +15,7 @@ import type { Confirm } from './rollback.js';
 import { SourceIdentity } from './source-identity.js';
 import { copyAccess, planAccess } from './target/acl-and-config-copy.js';
 import { awaitProxies, type ProxyCensus } from './target/proxy-reports.js';
-import { TargetMigrationState } from './target/target-migration-state.js';
+import { targetError, TargetMigrationState } from './target/target-migration-state.js';
 
 /** A proxy's first connection to the source, including the discovery by sentinels, takes less than this. */
 const CONNECT_LIMIT_MS = 3000;
@@ -74,6 +76,7 @@ async function expectForwardable(context: MigrationContext): Promise<string[]> {
   if (phase === undefined) refuse('The target has no migration. Start one with `vedette migrate follow`.');
   if (scanned !== undefined)
     refuse('A copy by SCAN receives no later writes, so its source must have no clients.');
+  await expectUpgradedReplicas(context, state);
   const inventory = await source.inventory();
   await new SourceIdentity(source, state).expect(await source.shards(), inventory);
   if (phase === 'importing') await copyAccess(context, state);
@@ -81,6 +84,17 @@ async function expectForwardable(context: MigrationContext): Promise<string[]> {
   const blockers = forwardingBlockers({ source, target, inventory, targetShards: state.shards, logins });
   if (blockers.length > 0) refuse(`The proxies cannot forward. ${blockers.join(' ')}`);
   return forwardingWarnings(logins);
+}
+
+/** After a failover to a server of an earlier release, the proxies would get no route. */
+async function expectUpgradedReplicas(
+  { target }: TargetContext,
+  { shards }: TargetMigrationState,
+): Promise<void> {
+  for (const address of shards.masters[0].replicas) {
+    const [reply] = await target.servers.pipeline(address, [[MIGRATION_COMMAND, 'PROXIES']]);
+    if (reply instanceof ReplyError) throw targetError(formatAddress(address), reply.message);
+  }
 }
 
 function describe({ source: { access, hints } }: MigrationContext): ForwardingSource {

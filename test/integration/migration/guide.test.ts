@@ -52,9 +52,10 @@ test(
     const follower = await start(EXAMPLES.get('follow')!.commands).prints('Following');
     expectShown('follow', follower.output);
     await expect(clientAt(members, 3).get('key:1')).rejects.toThrow('MIGRATING');
+    const master = await masterOf(members, 2);
     await run('forward');
     expect(await start('vedette status a.example').exits()).toMatch(/^MIGRATING/);
-    process.kill((await masterOf(members, 2)).pid, 'SIGKILL');
+    process.kill(master.pid, 'SIGKILL');
     const client = clientAt(members, 3, { username: 'shop', password: 'word' });
     expect([await client.incr('counter'), await send(source, 'GET counter')]).toEqual([1, '1']);
     // The cutover would name the connections of this test.

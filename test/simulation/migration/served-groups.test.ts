@@ -34,7 +34,9 @@ function separate(world: ServedWorld, host: string): void {
 
 test('a fenced group refuses reads at every member until the rollback', async () => {
   const world = await following();
-  expect(await run(world, 0, 'cutover')).not.toContain('Warning');
+  expect((await run(world, 0, 'cutover')).match(/^Warning: .*?\./gm)).toEqual([
+    'Warning: these clients are still connected to the source.',
+  ]);
   world.kill('a');
   world.start('a');
   world.advance(8000);
