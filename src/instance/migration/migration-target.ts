@@ -70,9 +70,9 @@ export class MigrationTarget {
       inAll: true,
       isPresent: () => server.isMigrating,
       write: (info) => {
-        for (const name of ['phase', 'source', 'failure'] as const)
-          info.field(`migration_${name}`, this.record[name] ?? '');
-        info.field('migration_forwarding', this.isOwner && isForwarding(this.record));
+        const { phase = '', source = '', failure = '' } = this.record;
+        const fields = { phase, source, failure, forwarding: this.forwards };
+        for (const [name, value] of Object.entries(fields)) info.field(`migration_${name}`, value);
       },
     });
     replication.onMigrationRecord = (request, isLive) => {
@@ -103,7 +103,7 @@ export class MigrationTarget {
   }
 
   private get refusalText(): string {
-    if (this.isOwner && isForwarding(this.record)) return FORWARDED_ERROR;
+    if (this.forwards) return FORWARDED_ERROR;
     return this.record.phase === 'importing' ? IMPORTING_ERROR : ROLLED_BACK_ERROR;
   }
 
@@ -111,6 +111,10 @@ export class MigrationTarget {
     const { restores } = this.record;
     const record = this.isInherited ? (restores === undefined ? {} : { restores }) : this.record;
     return { keys: String(this.server.keyspace.size), ...record };
+  }
+
+  private get forwards(): boolean {
+    return this.isOwner && isForwarding(this.record);
   }
 
   /** A clone of the target must not forward its clients, because the source is in production. */
