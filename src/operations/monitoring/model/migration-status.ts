@@ -9,10 +9,12 @@ export function migrationStatus(groups: readonly Group[]): MigrationStatus | und
     (name) => infos.map((info) => info.get(`migration_${name}`)).find(Boolean) ?? null,
   );
   if (phase === null) return undefined;
+  const forwards = infos.some((info) => info.get('migration_forwarding') === '1');
+  const clients = forwards ? 'Its proxies forward clients to the source' : 'It refuses clients';
   const text =
     phase === 'importing'
-      ? `This is the target of a migration from ${source}. It refuses other writers until the cutover.`
-      : `The migration from ${source} ${phase === 'rolled-back' ? 'was' : 'is being'} rolled back, so writes are refused.`;
+      ? `This is the target of a migration from ${source}. ${clients} until the cutover.`
+      : `The migration from ${source} ${phase === 'rolled-back' ? `was rolled back. ${clients}.` : 'is being rolled back.'}`;
   return { phase, source, failure, text };
 }
 
