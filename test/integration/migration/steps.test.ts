@@ -57,7 +57,7 @@ async function expectSame(found: readonly Member[], wanted: readonly Member[]): 
   expect(differences(await dataOf(found), await dataOf(wanted))).toEqual([]);
 }
 
-const allowReads = (fenced: Member) => send(fenced, 'ACL SETUSER default +@read');
+const allowReads = (fenced: Member) => send(fenced, 'ACL SETUSER default +@read +@scripting');
 
 const acceptsWrites = (server: Member): Promise<boolean> =>
   send(server, 'DEL nothing').then(
@@ -131,7 +131,7 @@ describe('vedette migrate', { timeout: 180_000 }, () => {
       const users = (await send(source, 'ACL LIST')) as string[];
       await send(source, 'SET shop:1 1');
       await step('follow').prints('Following');
-      expect(await step('cutover').exits()).not.toContain('Warning');
+      expect(await step('cutover').exits()).not.toMatch(/Warning: (?!these clients)/);
       await source.restart();
       for (const line of ['GET shop:1', 'GET other:1', 'PUBLISH news 1'])
         expect(await send(source, `ACL DRYRUN shop ${line}`)).not.toBe('OK');

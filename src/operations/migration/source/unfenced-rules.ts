@@ -21,8 +21,9 @@ export function deniedByFence(isOldRedis: boolean): Args {
  * @param saved the command rules before the fence
  */
 export function unfenceOrderedRules(saved: Args, present: Args): Args {
-  if (!present.includes('-@read')) return present;
   const order = deniedByFence(false);
+  // Without the fence's first and last rule, an operator has replaced the rules.
+  if (!present.includes(order[0]) && !present.includes(order[order.length - 1])) return present;
   // A rule that follows a later one of the fence has been set again by an operator.
   const isOfFence = (rule: string, index: number): boolean => {
     const later = order.slice(order.indexOf(rule) + 1).filter((each) => !saved.includes(each));

@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
-import { unfenceRecomputedRules } from '../../../../../src/operations/migration/source/unfenced-rules.js';
+import {
+  deniedByFence,
+  unfenceOrderedRules,
+  unfenceRecomputedRules,
+} from '../../../../../src/operations/migration/source/unfenced-rules.js';
 
 const CATEGORIES = new Map([
   ['read', new Set(['get', 'keys'])],
@@ -14,4 +18,15 @@ test.each([
   ['+@all', '-@all', '-@all'],
 ])('before Redis 7.2 a user with "%s" and the fenced rules "%s" gets "%s"', (saved, present, expected) => {
   expect(unfenceRecomputedRules(saved.split(' '), present.split(' '), CATEGORIES).join(' ')).toBe(expected);
+});
+
+const FENCE = deniedByFence(false).join(' ');
+
+test.each([
+  ['-@all +@read -keys +eval', `-@all -keys ${FENCE}`, '-@all +@read -keys +eval'],
+  ['+@all -keys', `+@all -keys ${FENCE.replace('-@read ', '')} +@read`, '+@all -keys +@read'],
+  ['+@all -keys', '+@all -keys -@read', '+@all -keys'],
+  ['+@all', '+@all -eval', '+@all -eval'],
+])('from Redis 7.2 a user with "%s" and the fenced rules "%s" gets "%s"', (saved, present, expected) => {
+  expect(unfenceOrderedRules(saved.split(' '), present.split(' ')).join(' ')).toBe(expected);
 });
