@@ -3,42 +3,44 @@
  * and snapshots. So after any failover or restart it describes exactly the data that the server has.
  */
 import { encodeCommands } from '../../base/resp/command-writer.js';
+import { FORWARDED_ERROR } from '../../base/resp/migration-route.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
 import { KEEPS_EXPIRED_FIELD, MIGRATION_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Client } from '../../engine/server/clients/client.js';
-import type { Command, CommandSpec } from '../../engine/server/dispatch/command.js';
-import { GateRank, type Gate } from '../../engine/server/dispatch/command-gates.js';
+import type { CommandSpec } from '../../engine/server/dispatch/command.js';
 import { NO_DATABASE } from '../../engine/server/dispatch/propagation.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
 import { MIGRATION_RECORD_PREFIX, recordCommand } from '../../replication/replconf-records.js';
 import type { Replication } from '../../replication/replication.js';
-import { writesKeys } from '../../replication/role-command-gates.js';
 import { applyBatch } from './write-batch.js';
 import {
   cleared,
+  isForwarding,
   isInheritedRecord,
   MIGRATION_COMMAND,
   parseRecord,
   refusesClients,
-  SLOT_MOVES,
   type MigrationRecord,
 } from './migration-record.js';
+import { ClosedTargetGate } from './closed-target-gate.js';
 import { IncompleteRestoreGate } from './incomplete-restore-gate.js';
+import { routeOf, RoutePublisher } from './route-publisher.js';
 import { Sweep, SWEEP_ACTIONS } from './previous-import-keys.js';
 
 const IMPORTING_ERROR =
-  'MIGRATING This server is the target of a migration, and accepts writes after its cutover.';
-const ROLLED_BACK_ERROR = 'MIGRATING This server accepts no writes, because its migration is rolled back.';
+  'MIGRATING This server is the target of a migration, and serves clients after its cutover.';
+const ROLLED_BACK_ERROR = 'MIGRATING This server serves no clients, because its migration is rolled back.';
 const BATCH_TOO_LARGE_ERROR = 'ERR the batch is larger than 2 GB';
 const BATCH_INDEX = 4;
 const MAX_BATCH_BYTES = 2 ** 31 - 1;
 
-export class MigrationTarget implements Gate {
-  readonly rank = GateRank.Migration;
+export class MigrationTarget {
   record: MigrationRecord = {};
+  private readonly gate: ClosedTargetGate;
   private readonly restores: IncompleteRestoreGate;
+  private readonly routes = new RoutePublisher();
   private applier: Client | null = null;
   /**
    * The sweep over the keys that is in progress, with the arguments of its command. Any other change of the record or the data aborts it.
@@ -52,12 +54,15 @@ export class MigrationTarget implements Gate {
     replication: Replication,
     { snapshots }: Persistence,
   ) {
+    this.gate = new ClosedTargetGate(server, () => this.refusalText);
     this.restores = new IncompleteRestoreGate(server, (client, restores) =>
       this.apply(client, Buffer.alloc(0), { restores }),
     );
     server.commands.registerUnlisted(this.commandSpec());
     // The gate is checked again at each tick, because the member sets the dataset's id only after the data are loaded.
-    server.cronTasks.push(() => server.isMigrating && this.updateGate());
+    server.cronTasks.push(
+      () => (server.isMigrating || this.record.forwardsTo !== undefined) && this.updateGate(),
+    );
     server.info.add(INFO_ORDER.migration, {
       name: 'migration',
       title: 'Migration',
@@ -65,8 +70,9 @@ export class MigrationTarget implements Gate {
       inAll: true,
       isPresent: () => server.isMigrating,
       write: (info) => {
-        for (const name of ['phase', 'source', 'failure'] as const)
-          info.field(`migration_${name}`, this.record[name] ?? '');
+        const { phase = '', source = '', failure = '' } = this.record;
+        const fields = { phase, source, failure, forwarding: this.forwards };
+        for (const [name, value] of Object.entries(fields)) info.field(`migration_${name}`, value);
       },
     });
     replication.onMigrationRecord = (request, isLive) => {
@@ -89,11 +95,6 @@ export class MigrationTarget implements Gate {
     ];
   }
 
-  refusal(client: Client, command: Command): string | null {
-    if (command.parent?.name === MIGRATION_COMMAND) return null;
-    return writesKeys(client, command) || SLOT_MOVES.has(command.fullName) ? this.refusalText : null;
-  }
-
   adoptLoadedRecord(): void {
     const { loadedFields } = this.server.keyspace;
     const json = loadedFields.get(MIGRATION_FIELD);
@@ -102,6 +103,7 @@ export class MigrationTarget implements Gate {
   }
 
   private get refusalText(): string {
+    if (this.forwards) return FORWARDED_ERROR;
     return this.record.phase === 'importing' ? IMPORTING_ERROR : ROLLED_BACK_ERROR;
   }
 
@@ -109,6 +111,16 @@ export class MigrationTarget implements Gate {
     const { restores } = this.record;
     const record = this.isInherited ? (restores === undefined ? {} : { restores }) : this.record;
     return { keys: String(this.server.keyspace.size), ...record };
+  }
+
+  private get forwards(): boolean {
+    return this.isOwner && isForwarding(this.record);
+  }
+
+  /** A clone of the target must not forward its clients, because the source is in production. */
+  private get isOwner(): boolean {
+    const datasetId = this.server.administration?.datasetId ?? null;
+    return datasetId === null || datasetId === this.record.owner;
   }
 
   private get isInherited(): boolean {
@@ -129,6 +141,8 @@ export class MigrationTarget implements Gate {
       flags: [],
       subcommands: [
         this.restores.commandSpec(),
+        this.gate.commandSpec(),
+        ...this.routes.commandSpecs(),
         {
           name: 'state',
           summary: 'Returns the record of the migration.',
@@ -260,15 +274,12 @@ export class MigrationTarget implements Gate {
   private updateGate(): void {
     const { server } = this;
     const isClosed = refusesClients(this.record) && !this.isInherited;
+    this.routes.publish(this.isOwner ? routeOf(this.record) : null);
     if (server.isMigrating === isClosed) return;
     server.isMigrating = isClosed;
     server.keyspace.expiryPaused = server.isMigrating || server.pause.isActive;
-    if (!server.isMigrating) return server.gates.remove(this);
-    server.gates.add(this);
-    // Unblocks waiting writers, because a blocked BLPOP has already passed the gate, and would consume migrated elements.
-    for (const client of [...server.clients.all()])
-      if (client.blocked?.kind === 'keys' && client.command?.isWrite === true)
-        server.blocking.unblock(client, this.refusalText);
+    if (isClosed) this.gate.close();
+    else this.gate.open();
   }
 }
 

@@ -8,8 +8,10 @@ import {
   isScriptCall,
   isUnconfirmed,
   refusalOf,
+  UNBLOCKED_BY_CLIENT,
 } from '../commands/retryable-errors.js';
 import { exceedsLimits } from '../context.js';
+import { mayComeFromFence } from '../forwarding/fence-errors.js';
 import type { ReplyOutput } from '../framing/output.js';
 import { beginningOf, errorTextOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';
 import type { RunningCommand } from '../in-flight/poison-commands.js';
@@ -19,7 +21,6 @@ import { confirmationIn, isMessage } from '../state/subscriptions.js';
 import type { ReplyReader, ServerLink } from './server-link.js';
 
 const MONITOR_LINE = /^\+[0-9]+\.[0-9]+ \[/;
-const UNBLOCKED_BY_PROXY = '-UNBLOCKED client unblocked via CLIENT UNBLOCK';
 /** Notices about commands start with a character below this digit, and write counts with a digit. */
 const ZERO = 48;
 const PROTOCOL_ERROR = '-ERR Protocol error';
@@ -58,6 +59,8 @@ export class ReplyRouter implements ReplyReader {
   refused: Refused | null = null;
   /** Whether the proxy has asked the server to end the client's blocking command. */
   hasInterrupted = false;
+  /** Whether the refusal may come from the fence of a migration. */
+  mayHaveMetFence = false;
   /** The command that the server last reported as running. It may have its reply by now. */
   running: RunningCommand | null = null;
   private readonly queue: CommandQueue;
@@ -236,9 +239,12 @@ export class ReplyRouter implements ReplyReader {
     if (
       this.hasInterrupted &&
       kind === Kind.BlockingWrite &&
-      beginningOf(reply).startsWith(UNBLOCKED_BY_PROXY)
+      beginningOf(reply).startsWith(UNBLOCKED_BY_CLIENT)
     )
       return true;
+    this.mayHaveMetFence =
+      this.link.server.context.isSource && mayComeFromFence(kind, queue.bytesOf(queue.head), reply, refusals);
+    if (this.mayHaveMetFence) return true;
     // On the replica port this is the right answer to a script that writes.
     if (route.isReadOnly && beginningOf(reply).includes('READONLY ')) return false;
     if (isLastingRefusal(reply, this.link.server.report)) return false;

@@ -7,6 +7,7 @@ import { TlsFileError } from '../../../client/tls-files.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { abort, type SourceOpener } from '../../../operations/migration/abort.js';
 import { check } from '../../../operations/migration/preflight-check.js';
+import type { Finding } from '../../../operations/migration/checking/preflight-rules.js';
 import { retrying, type MigrationContext } from '../../../operations/migration/context.js';
 import { Cutover } from '../../../operations/migration/cutover.js';
 import {
@@ -15,6 +16,8 @@ import {
   refuse,
   type MigrationErrorCode,
 } from '../../../operations/migration/errors.js';
+import { forward, stopForwarding } from '../../../operations/migration/forward.js';
+import { portCollisions } from '../../../operations/migration/checking/port-collisions.js';
 import { MigrationFollower } from '../../../operations/migration/migration-follower.js';
 import { SourceIdentity } from '../../../operations/migration/source-identity.js';
 import { Rollback, type Confirm, type RollbackOutcome } from '../../../operations/migration/rollback.js';
@@ -29,8 +32,15 @@ import { isConfirmed } from '../confirmation.js';
 import { OutputPrinter } from '../output-printer.js';
 import { onTerminationSignal } from '../signals.js';
 import type { MigrateFlags, Step } from './migrate-flags.js';
-import { checkLines, cutoverLines, eventPrinter, findingLine, verificationLines } from './output.js';
-import { openSource, openTarget, withRecordedSource } from './source-and-target.js';
+import {
+  checkLines,
+  cutoverLines,
+  eventPrinter,
+  findingLine,
+  forwardLines,
+  verificationLines,
+} from './output.js';
+import { membersIn, openSource, openTarget, withRecordedSource } from './source-and-target.js';
 
 const FINDINGS_STATUS = 2;
 const STATUSES: Readonly<Record<MigrationErrorCode, number>> = {
@@ -43,11 +53,18 @@ const STATUSES: Readonly<Record<MigrationErrorCode, number>> = {
 /** A small sample is enough, because the data transfer itself examines every key. */
 const QUICK_SAMPLE_KEYS = 1000;
 const CUT_OVER = 'The cutover is complete.';
+const STILL_FORWARDING =
+  'The target is empty, and its proxies still forward to the source. `vedette migrate follow` starts again.';
 const ROLLBACK_TEXTS: Readonly<Record<RollbackOutcome, string>> = {
-  'rolled-back': "The source has the target's data, verified, and accepts writes. The target refuses them.",
+  'rolled-back': "The source has the target's data, verified, and accepts writes. The target is closed.",
   undone: 'The interrupted cutover is undone: the source accepts writes, and the target does not.',
-  unchanged: 'There is no cutover to roll back. The target refuses writes.',
+  unchanged: 'There is no cutover to roll back. The target is closed.',
 };
+
+interface CopyConsents {
+  readonly replacesCopy: boolean;
+  readonly allowsWiderDefault: boolean;
+}
 
 interface Result {
   readonly status?: number;
@@ -64,7 +81,10 @@ export async function runStep(
 ): Promise<number> {
   const screen = new OutputPrinter(terminal, platform, flags.json ?? false);
   try {
-    const running = connectAndRun(platform, screen, step, flags, confirmation(terminal, screen, flags));
+    const running = connectAndRun(platform, screen, step, flags, confirmation(terminal, screen, flags)).catch(
+      async (error: unknown) =>
+        step === 'check' ? await collisionsBehind(error, platform, flags) : Promise.reject(error),
+    );
     const { status = 0, fields, lines } = await running.finally(() => screen.footer(''));
     if (screen.isJson) screen.json({ ok: status === 0, ...fields });
     else for (const line of lines) screen.line(line);
@@ -83,6 +103,27 @@ function explained(error: unknown): MigrationError {
   const isBadInput =
     error instanceof RangeError || error instanceof TlsFileError || error instanceof PasswordFileError;
   return isBadInput ? new MigrationError('REFUSED', error.message) : asMigrationError(error);
+}
+
+/** A member whose port the source has cannot start, so `--to` then leads nowhere, or to the source. Otherwise rethrows the error. */
+async function collisionsBehind(error: unknown, platform: Platform, flags: MigrateFlags): Promise<Result> {
+  const find = async (): Promise<string[]> => {
+    const source = await openSource(platform, flags, {}, () => undefined);
+    try {
+      return await portCollisions(source, await source.inventory(), membersIn(flags));
+    } finally {
+      source.close();
+    }
+  };
+  const { message } = explained(error);
+  // The first error is reported instead of one of this search.
+  const collisions = await find().catch((other: unknown) => (explained(other), []));
+  if (collisions.length === 0) throw error;
+  const findings: Finding[] = [
+    { severity: 'blocker', code: 'target', text: message },
+    ...collisions.map((text) => ({ severity: 'blocker', code: 'ports', text }) as const),
+  ];
+  return { status: FINDINGS_STATUS, fields: { findings }, lines: findings.map(findingLine) };
 }
 
 async function connectAndRun(
@@ -108,8 +149,13 @@ async function connectAndRun(
     if (step === 'abort') {
       const opener: SourceOpener = (record) =>
         openSource(platform, withRecordedSource(flags, record), record, onWarning);
-      await abort(common, confirm, flags.discardCopy === true ? null : opener);
-      return { fields: {}, lines: ['The target is empty, and accepts writes.'] };
+      const isForwarding = await abort(common, confirm, flags.discardCopy === true ? null : opener);
+      const line = isForwarding ? STILL_FORWARDING : 'The target is empty, and accepts writes.';
+      return { fields: { isForwarding }, lines: [line] };
+    }
+    if (step === 'forward' && flags.stop === true) {
+      await stopForwarding(common, confirm);
+      return { fields: {}, lines: ['The proxies do not forward.'] };
     }
     const state = await retrying(common, () => TargetMigrationState.read(target));
     // The check has the source's warnings among its findings.
@@ -137,22 +183,27 @@ async function run(
     ignoresUnreachable: flags.ignoreUnreachable === true,
   };
   const replacesCopy = flags.replaceCopy === true;
+  const allowsWiderDefault = flags.allowWiderDefault === true;
   const isClone = await admitTarget(context, state, step, flags);
   switch (step) {
     case 'check': {
-      const report = await check(context, { sampleSize: flags.sample ?? 0 });
+      const report = await check(context, { sampleSize: flags.sample ?? 0, allowsWiderDefault });
       const isBlocked = report.findings.some(({ severity }) => severity === 'blocker');
       return { status: isBlocked ? FINDINGS_STATUS : 0, fields: report, lines: checkLines(report) };
     }
     case 'follow':
-      return await follow(context, state, replacesCopy, isClone);
+      return await follow(context, state, { replacesCopy, allowsWiderDefault }, isClone);
     case 'copy':
       // The check itself could make the source evict keys.
       await retrying(context, () => expectRoomToRead(context.source));
       return (
-        (await blockersOf(context, step, replacesCopy)) ??
+        (await blockersOf(context, step, { replacesCopy, allowsWiderDefault })) ??
         verificationResult(await copyByScan(context, replacesCopy))
       );
+    case 'forward': {
+      const result = await forward(context);
+      return { fields: result, lines: forwardLines(result) };
+    }
     case 'verify':
       return verificationResult(await verify(context));
     case 'cutover': {
@@ -160,6 +211,7 @@ async function run(
         verifies: flags.verify === true,
         isSourceLost: flags.sourceLost === true,
         allowsWeakFence: flags.allowWeakFence === true,
+        allowsWiderDefault,
         ...fencing,
       }).run();
       return { fields: result, lines: cutoverLines(result) };
@@ -197,9 +249,10 @@ async function admitTarget(
 async function follow(
   context: MigrationContext,
   state: TargetMigrationState,
-  replacesCopy: boolean,
+  consents: CopyConsents,
   isClone: boolean,
 ): Promise<Result> {
+  const { replacesCopy } = consents;
   const { source } = context;
   const { first, keyCount, isOneCopy } = state;
   const hasSameName = first.source === source.name;
@@ -212,7 +265,7 @@ async function follow(
   }
   const isResumed =
     first.phase === 'importing' && hasSameName && isOneCopy && first.scanned === undefined && !replacesCopy;
-  const blockers = isResumed ? null : await blockersOf(context, 'follow', replacesCopy);
+  const blockers = isResumed ? null : await blockersOf(context, 'follow', consents);
   if (blockers !== null) return blockers;
   const ending = new AbortController();
   const stopListening = onTerminationSignal(context.platform, () => ending.abort());
@@ -229,9 +282,9 @@ async function follow(
 async function blockersOf(
   context: MigrationContext,
   step: 'follow' | 'copy',
-  replacesCopy: boolean,
+  consents: CopyConsents,
 ): Promise<Result | null> {
-  const options = { sampleSize: QUICK_SAMPLE_KEYS, needsFullSync: step === 'copy', replacesCopy };
+  const options = { sampleSize: QUICK_SAMPLE_KEYS, needsFullSync: step === 'copy', ...consents };
   const all = (await check(context, options)).findings;
   for (const { severity, text } of all)
     if (severity === 'warning' && text !== context.source.hints.gap)

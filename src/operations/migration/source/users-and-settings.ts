@@ -5,8 +5,8 @@ import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/index.js';
 import type { Directive } from '../../../base/config/directive.js';
 import { isRoleRule } from '../../../base/config/unsupported-directives.js';
-import { pushAll } from '../../../base/platform/arrays.js';
-import { parseUsers, unfencedUsers } from './read-fence.js';
+import { printable } from '../../../client/printable-text.js';
+import { isChannelRule, parseUsers, unfencedUsers } from './read-fence.js';
 
 /**
  * The settings that are copied, because they change what commands do or what clients may send. The others depend on the machine, and the
@@ -44,6 +44,7 @@ const REPORTED_SETTINGS = [
   'zset-max-listpack-value',
 ] as const;
 
+const UNRESTRICTED = ['~*', '&*', '+@all'];
 const UNREADABLE = 'of the source could not be read';
 const UNSUPPORTED = 'which Vedette does not support';
 
@@ -58,12 +59,8 @@ export interface SourceAccess {
   readonly remarks: readonly string[];
 }
 
-/** @param passwordHashes the password hashes of the target group's user `default` */
-export function accessOfSource(
-  [users, settings]: readonly Reply[],
-  passwordHashes: readonly string[],
-): SourceAccess {
-  const parts = [usersIn(users, passwordHashes), settingsIn(settings)];
+export function accessOfSource([users, settings]: readonly Reply[]): SourceAccess {
+  const parts = [usersIn(users), settingsIn(settings)];
   return {
     assignments: parts.flatMap((part) => part.assignments),
     remarks: parts.flatMap((part) => part.remarks),
@@ -88,7 +85,7 @@ function unreadable(what: string, reply: Reply): SourceAccess {
   };
 }
 
-function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess {
+function usersIn(reply: Reply): SourceAccess {
   if (!Array.isArray(reply)) return unreadable('users', reply);
   const assignments: Assignment[] = [];
   const remarks: string[] = [];
@@ -96,9 +93,9 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
   for (const [name, rules] of unfencedUsers(parseUsers(reply))) {
     const role = rules.find(isRoleRule);
     // Redis 6.0 has no rules for channels.
-    const channels = rules.some((rule) => /^(&|resetchannels$|allchannels$)/.test(rule)) ? [] : ['&*'];
-    if (name === 'default') pushAll(remarks, remarksOnDefault(rules, passwordHashes));
-    else if (role !== undefined)
+    const channels = rules.some(isChannelRule) ? [] : ['&*'];
+    if (name === 'default') continue;
+    if (role !== undefined)
       remarks.push(
         unsupportedUser(
           name,
@@ -114,23 +111,51 @@ function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess 
   return { assignments, remarks };
 }
 
-function remarksOnDefault(rules: readonly string[], passwordHashes: readonly string[]): string[] {
-  const hasOtherLogin =
-    passwordHashes.length > 0 &&
-    rules.some(
-      (rule) => rule === 'nopass' || (rule.startsWith('#') && !passwordHashes.includes(rule.slice(1))),
-    );
-  const isLimited =
-    rules.includes('off') ||
-    !rules.includes('~*') ||
-    !rules.includes('+@all') ||
-    rules.some((rule) => rule.startsWith('-'));
-  return [
-    ...(hasOtherLogin && rules.includes('on')
-      ? ["Clients of the user default need the group's password, which is not that of the source."]
-      : []),
-    ...(isLimited ? ['The user default has all permissions in the group, but fewer at the source.'] : []),
-  ];
+/** A user whose logins at the source the target refuses. With `open` it needs no password at the source. */
+export interface LoginMismatch {
+  readonly user: string;
+  /** How many of the source's passwords the target accepts. */
+  readonly overlap: 'none' | 'some' | 'open';
+}
+
+/** @param users the replies to ACL LIST */
+export function loginMismatches(...users: [ofSource: Reply, ofTarget: Reply]): LoginMismatch[] {
+  if (!users.every((reply) => Array.isArray(reply))) return [];
+  const [ofSource, ofTarget] = users.map((reply) => unfencedUsers(parseUsers([reply].flat())));
+  const isGroup = ofSource.has(`${INTERNAL_USER_PREFIX}member`);
+  return [...ofSource].flatMap(([user, rules]): LoginMismatch | [] => {
+    const accepted = ofTarget.get(user)?.includes('on') === true ? (ofTarget.get(user) ?? []) : [];
+    const isUnused = !rules.includes('on') || (isGroup && user.startsWith(INTERNAL_USER_PREFIX));
+    if (isUnused || accepted.includes('nopass')) return [];
+    if (rules.includes('nopass')) return { user, overlap: 'open' };
+    const hashes = rules.filter((rule) => rule.startsWith('#'));
+    const refusedCount = hashes.filter((hash) => !accepted.includes(hash)).length;
+    if (refusedCount > 0 && refusedCount === hashes.length) return { user, overlap: 'none' };
+    // The user default of a group also has an internal password.
+    return refusedCount > Number(isGroup && user === 'default') ? { user, overlap: 'some' } : [];
+  });
+}
+
+/**
+ * Describes the restrictions of the source's user default that the target would drop, because that user is not copied; null if there are
+ * none.
+ * @param users the replies to ACL LIST
+ */
+export function wideningOfDefault(...users: [ofSource: Reply, ofTarget: Reply]): string | null {
+  const [ofSource, ofTarget] = users.map(permissionsOfDefault);
+  const isUnrestricted = ofSource.every((rule) => UNRESTRICTED.includes(rule)) && ofSource.length >= 3;
+  if (ofSource.length === 0 || isUnrestricted || String(ofSource.toSorted()) === String(ofTarget.toSorted()))
+    return null;
+  return `The source restricts its user default (${printable(ofSource.join(' '))}), and that user is not copied. Give it the same rules in the target with ACL SETUSER, or add --allow-wider-default.`;
+}
+
+/** Empty if the server does not list its users. */
+function permissionsOfDefault(users: Reply): string[] {
+  const rules = Array.isArray(users) ? unfencedUsers(parseUsers(users)).get('default') : undefined;
+  if (rules === undefined) return [];
+  // Redis 6.0 has no rules for channels.
+  const channels = rules.some(isChannelRule) ? [] : ['&*'];
+  return [...rules.filter((rule) => /^(off$|[-+~%&(])/.test(rule)), ...channels];
 }
 
 function settingsIn(reply: Reply): SourceAccess {
