@@ -1,6 +1,11 @@
 /** The public interface of the package. */
 export * from './client/index.js';
-export { startCluster, startSentinelTopology, startServer } from './apps/embedding/start-topology.js';
+export {
+  startCluster,
+  startSentinelTopology,
+  startServeGroup,
+  startServer,
+} from './apps/embedding/start-topology.js';
 export {
   startProxy,
   type ClusterProxyOptions,
@@ -14,12 +19,14 @@ export type {
   ClusterOptions,
   CommonOptions,
   SentinelTopologyOptions,
+  ServeGroupOptions,
   ServerOptions,
 } from './apps/embedding/options.js';
 export type { Side, StartedTopology } from './apps/embedding/started-topology.js';
 export type { StartedCluster } from './apps/embedding/started-cluster.js';
 export type { StartedSentinelTopology } from './apps/embedding/started-sentinel-topology.js';
 export type { ProxyAddress } from './apps/embedding/proxy-address.js';
+export type { StartedServeGroup } from './apps/embedding/started-serve-group.js';
 export type { StartedServer } from './apps/embedding/started-server.js';
 export type { TopologyMember } from './apps/embedding/topology-member.js';
 export type { Fault, TimelineEntry } from './apps/topologies/control/timeline.js';

@@ -9,6 +9,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import {
   type LabError,
   MasterDiscovery,
+  type CommonOptions,
   startCluster,
   startSentinelTopology,
   startServer,
@@ -346,19 +347,22 @@ describe('single servers', () => {
   });
 });
 
-test.each(Object.entries({ startServer, startSentinelTopology, startCluster }))(
-  '%s ends after startTimeoutMs and reports the missing condition',
-  async (_name, start) => {
-    // A server counts as ready when it replies to INFO.
-    const refused = start({ startTimeoutMs: 200, directives: ['rename-command INFO ""'] });
-    const error = (await refused.then(
-      () => null,
-      (reason: unknown) => reason,
-    )) as LabError;
-    expect(error.code).toBe('NOT_READY');
-    expect(Number(/^Not ready in (\d+) ms: ./.exec(error.message)?.[1])).toBeLessThanOrEqual(200);
-  },
-);
+test.each(
+  Object.entries<(options: CommonOptions) => Promise<unknown>>({
+    startServer,
+    startSentinelTopology,
+    startCluster,
+  }),
+)('%s ends after startTimeoutMs and reports the missing condition', async (_name, start) => {
+  // A server counts as ready when it replies to INFO.
+  const refused = start({ startTimeoutMs: 200, directives: ['rename-command INFO ""'] });
+  const error = (await refused.then(
+    () => null,
+    (reason: unknown) => reason,
+  )) as LabError;
+  expect(error.code).toBe('NOT_READY');
+  expect(Number(/^Not ready in (\d+) ms: ./.exec(error.message)?.[1])).toBeLessThanOrEqual(200);
+});
 
 test('a topology of processes starts without sentinels', async () => {
   await using topology = await startSentinelTopology({ processes: true, replicas: 0, sentinels: 0 });

@@ -193,7 +193,7 @@ describe('the library', () => {
        }`,
     );
     expect((await installed.node('.', ['both.mjs'])).output.split('\n')).toEqual([
-      'ClusterDiscovery DiscoveryError LabError MasterDiscovery ProxyError ReplyError createNodePlatform startCluster startProxy startSentinelTopology startServer',
+      'ClusterDiscovery DiscoveryError LabError MasterDiscovery ProxyError ReplyError createNodePlatform startCluster startProxy startSentinelTopology startServeGroup startServer',
       'ClusterDiscovery DiscoveryError MasterDiscovery ReplyError',
       '',
     ]);

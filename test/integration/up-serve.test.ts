@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { runVedette } from '../../src/apps/vedette/program.js';
-import { serveGroupPorts } from '../../src/apps/vedette/up/serve-group-topology.js';
+import { serveGroupPorts } from '../../src/apps/topologies/serve/serve-group-topology.js';
 import { waitForFreePorts } from '../../src/apps/topologies/topology.js';
 import type { Load } from '../../src/operations/monitoring/load/workload-model.js';
 import { freeMemberPort } from '../support/ports.js';

@@ -125,7 +125,7 @@ export const PARTS = {
   tools: [
     ...within(
       'integration',
-      'up-directory up-end up-serve up-tls tls-topologies cluster-topology durable-topologies topology-proxy',
+      'serve-group-library up-directory up-end up-serve up-tls tls-topologies cluster-topology durable-topologies topology-proxy',
       'control-topologies compare-exec compare-faults compare-programs compare-remedies blocking-lines',
       'cli-timeout cluster-cli-data cluster-cli-fix cluster-cli-hidden-keys cluster-cli-moves',
     ),

@@ -1,4 +1,4 @@
-/** The options for starting servers, sentinel topologies and clusters, and their validation. */
+/** The options for starting servers, sentinel topologies, clusters and `vedette serve` groups, and their validation. */
 import {
   milliseconds,
   port,
@@ -96,6 +96,15 @@ export interface ClusterOptions extends CommonOptions, FailoverOptions {
   readonly proxy?: boolean;
 }
 
+export interface ServeGroupOptions extends Pick<CommonOptions, 'password' | 'dir' | 'directives'> {
+  /** Divides the data among this many shards, as `vedette serve --shards` does. Default: no shards. */
+  readonly shards?: number;
+  /** As `vedette serve --down-after`. Default: the timeouts of `vedette serve`. */
+  readonly downAfterMs?: number;
+  /** Time limit until the group works, at the start and when `reset()` restarts members. Default: 120000. */
+  readonly startTimeoutMs?: number;
+}
+
 /** Configuration lines, or a function that returns the lines for a member's number. */
 const configurationLines = {
   expected: 'a list of lines',
@@ -150,4 +159,16 @@ export const CLUSTER_OPTIONS: OptionReaders<ClusterOptions> = {
   fast: booleanValue,
   durable: booleanValue,
   ...COMMON_OPTIONS,
+};
+
+export const SERVE_GROUP_OPTIONS: OptionReaders<ServeGroupOptions> = {
+  shards: integer(1),
+  downAfterMs: integer(1),
+  password: text,
+  dir: text,
+  directives: {
+    ...configurationLines,
+    read: (given) => (typeof given === 'function' ? undefined : configurationLines.read(given)),
+  },
+  startTimeoutMs: milliseconds,
 };

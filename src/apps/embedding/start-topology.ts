@@ -2,7 +2,8 @@
  * Starts servers, sentinel topologies and clusters for programs that import this package, mainly for tests.
  *
  * They run in this process, on free ports of 127.0.0.1 and without files on disk. They install no signal handler,
- * do not change the process title and write no log output. With `processes: true` they are separate processes.
+ * do not change the process title and write no log output. With `processes: true` they are separate processes, as the
+ * members of a `vedette serve` group always are.
  */
 import { readOptions } from '../../client/option-validation.js';
 import { hasFakeTicks } from '../../base/platform/node/fake-timer-detection.js';
@@ -10,6 +11,7 @@ import { TestClock } from '../../base/platform/node/test-clock.js';
 import { startClusterTopology } from '../topologies/cluster/cluster-topology.js';
 import { LabError } from '../topologies/errors.js';
 import { executablePath } from '../topologies/programs.js';
+import { startServeMembers } from '../topologies/serve/start-serve-group.js';
 import { repeatEngine, startTopology } from '../topologies/topology.js';
 import { startSentinelTopology as startSentinelMembers } from '../topologies/sentinel-topology.js';
 import { createNodePlatform } from '../../base/platform/node/index.js';
@@ -19,15 +21,19 @@ import { TopologyEnvironment } from './topology-environment.js';
 import {
   CLUSTER_OPTIONS,
   SENTINEL_TOPOLOGY_OPTIONS,
+  SERVE_GROUP_OPTIONS,
   SERVER_OPTIONS,
   type ClusterOptions,
   type CommonOptions,
   type SentinelTopologyOptions,
+  type ServeGroupOptions,
   type ServerOptions,
 } from './options.js';
+import type { ProxyAddress } from './proxy-address.js';
 import { choosePort, SingleServer } from './single-server.js';
 import { StartedCluster } from './started-cluster.js';
 import { StartedSentinelTopology } from './started-sentinel-topology.js';
+import { StartedServeGroup } from './started-serve-group.js';
 import { StartedServer } from './started-server.js';
 
 const DEFAULT_REPLICAS = 2;
@@ -69,6 +75,11 @@ export function startServerOn(platform: Platform, options: ServerOptions = {}): 
  * @throws {RangeError} for `durable` without replicas, and for `proxy` without sentinels
  * @throws {LabError} NOT_STARTED with a member's output, or NOT_READY with the missing condition
  */
+export function startSentinelTopology(
+  given: SentinelTopologyOptions & { readonly proxy: true },
+): Promise<StartedSentinelTopology & { readonly proxy: ProxyAddress }>;
+/** Starts a master, replicas and sentinels, with a proxy only if the option `proxy` is true. */
+export function startSentinelTopology(given?: SentinelTopologyOptions): Promise<StartedSentinelTopology>;
 export async function startSentinelTopology(
   given: SentinelTopologyOptions = {},
 ): Promise<StartedSentinelTopology> {
@@ -104,6 +115,11 @@ export async function startSentinelTopology(
  * @throws {RangeError} for `durable` without replicas
  * @throws {LabError} NOT_STARTED with a node's output, or NOT_READY with the missing condition
  */
+export function startCluster(
+  given: ClusterOptions & { readonly proxy: true },
+): Promise<StartedCluster & { readonly proxy: ProxyAddress }>;
+/** Starts a cluster, with a proxy only if the option `proxy` is true. */
+export function startCluster(given?: ClusterOptions): Promise<StartedCluster>;
 export async function startCluster(given: ClusterOptions = {}): Promise<StartedCluster> {
   const options = readOptions('startCluster', given, CLUSTER_OPTIONS);
   const { masters = DEFAULT_MASTERS, nodeTimeoutMs, durable: isDurable = false } = options;
@@ -120,6 +136,22 @@ export async function startCluster(given: ClusterOptions = {}): Promise<StartedC
     });
     if (options.processes === true) environment.observe(topology);
     return new StartedCluster(environment, topology);
+  });
+}
+
+/**
+ * Starts three members of `vedette serve` as separate processes, and a sidecar proxy in this one. Resolves when all members are ready.
+ * @throws {TypeError} for an unknown option or an invalid value
+ * @throws {LabError} NOT_STARTED with a member's output, or NOT_READY with the missing condition
+ */
+export async function startServeGroup(given: ServeGroupOptions = {}): Promise<StartedServeGroup> {
+  const options = readOptions('startServeGroup', given, SERVE_GROUP_OPTIONS);
+  const { shards: shardCount, downAfterMs, directives } = options;
+  return inEnvironment(testPlatform(), { ...options, processes: true }, async (environment) => {
+    const settings = { ...environment.topologyOptions, port: 0, shardCount, downAfterMs, directives };
+    const { topology, roles } = await startServeMembers(environment.platform, settings);
+    environment.observe(topology.observed);
+    return new StartedServeGroup(environment, topology, roles, topology.proxyAddress);
   });
 }
 
@@ -149,7 +181,7 @@ function whyNoStart({ disk }: Platform, { processes = false }: CommonOptions): s
   if (refusal !== null) return refusal;
   if (hasFakeTicks()) return "Node's sockets need the real process.nextTick. Leave it out of the fake timers";
   if (processes && disk.statusSync(executablePath('vedette-server')) === null) {
-    return "processes: true needs the package's executables, which a bundle does not have. Mark 'vedette' as external";
+    return "Separate processes (startServeGroup, or processes: true) need the package's executables, which a bundle does not have. Mark 'vedette' as external";
   }
   return null;
 }

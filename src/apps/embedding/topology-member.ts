@@ -1,4 +1,5 @@
 /** The public object for a member of a started topology. */
+import type { HostAndPort } from '../../client/address.js';
 import type { Reply } from '../../client/reply.js';
 import type { TopologyControl } from '../topologies/control/topology-control.js';
 import type { Member, MemberState } from '../topologies/member.js';
@@ -13,7 +14,7 @@ import {
   type NodeRedisOptions,
 } from './client-library-options.js';
 
-/** A server, sentinel or cluster node. Its name, address and port never change. */
+/** A server, sentinel, cluster node or member of `vedette serve`. Its name, address and port never change. */
 export class TopologyMember {
   /** @internal */
   constructor(
@@ -22,7 +23,7 @@ export class TopologyMember {
     private readonly access: ClientAccess,
   ) {}
 
-  /** `server-1`, `sentinel-2`, `node-3`. */
+  /** `server-1`, `sentinel-2`, `node-3`, `member-1`. */
   get name(): string {
     return this.member.name;
   }
@@ -33,16 +34,16 @@ export class TopologyMember {
 
   /** The address for clients. */
   get host(): string {
-    return this.member.announced.host;
+    return this.address.host;
   }
 
   get port(): number {
-    return this.member.announced.port;
+    return this.address.port;
   }
 
   /** `redis://127.0.0.1:12345`, with the password when there is one; `rediss://` with TLS. */
   get url(): string {
-    return urlOf(this.member.announced, this.access);
+    return urlOf(this.address, this.access);
   }
 
   get state(): MemberState {
@@ -103,7 +104,7 @@ export class TopologyMember {
 
   /** For `new Redis(...)` of ioredis. */
   ioredis(): IoredisOptions {
-    return ioredisOptions(this.member.announced, this.access);
+    return ioredisOptions(this.address, this.access);
   }
 
   /** For `new Redis(...)` of iovalkey. */
@@ -113,6 +114,10 @@ export class TopologyMember {
 
   /** For `createClient(...)` of node-redis. */
   nodeRedis(): NodeRedisOptions {
-    return nodeRedisOptions(this.member.announced, this.access);
+    return nodeRedisOptions(this.address, this.access);
+  }
+
+  private get address(): HostAndPort {
+    return this.control.topology.clientAddressOf(this.member);
   }
 }

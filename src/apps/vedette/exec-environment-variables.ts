@@ -2,6 +2,7 @@
 import { formatAddress } from '../../client/address.js';
 import type { ClusterTopology } from '../topologies/cluster/cluster-topology.js';
 import type { Member } from '../topologies/member.js';
+import type { ServeGroupTopology } from '../topologies/serve/serve-group-topology.js';
 import type { SentinelTopology } from '../topologies/sentinel-topology.js';
 import type { Topology } from '../topologies/topology.js';
 import { SERVER_PORT } from './option-values.js';
@@ -47,6 +48,21 @@ export function clusterVariables(topology: ClusterTopology): Variables {
   };
 }
 
+export function serveVariables(topology: ServeGroupTopology): Variables {
+  const { names, masterName, sentinelAddresses, shardServers, proxyAddress } = topology;
+  return {
+    VEDETTE_MEMBERS: names.join(),
+    ...(shardServers === null
+      ? {
+          VEDETTE_MASTER_NAME: masterName,
+          VEDETTE_SENTINELS: sentinelAddresses.map((address) => formatAddress(address)).join(),
+        }
+      : { VEDETTE_NODES: shardServers.addresses.join() }),
+    VEDETTE_PROXY: formatAddress(proxyAddress),
+    ...commonVariables(topology),
+  };
+}
+
 export function commonVariables({ directory, password, tls }: Topology): Variables {
   return {
     VEDETTE_DIRECTORY: directory,
@@ -55,12 +71,6 @@ export function commonVariables({ directory, password, tls }: Topology): Variabl
       ? {}
       : { VEDETTE_TLS_CA: tls.files.ca, VEDETTE_TLS_CERT: tls.files.cert, VEDETTE_TLS_KEY: tls.files.key }),
   };
-}
-
-/** Clears the address variables inherited from this process's environment, because they may name a real deployment. */
-export function withoutInherited(environment: Readonly<Record<string, string | undefined>>): Variables {
-  const names = Object.keys(environment).filter((name) => name.startsWith('VEDETTE_'));
-  return Object.fromEntries(names.map((name) => [name, '']));
 }
 
 /**

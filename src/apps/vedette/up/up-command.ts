@@ -15,6 +15,7 @@ import { addConfigOption, addSentinelConfigOptions, printNotes } from '../config
 import { adaptToEngine } from '../../topologies/imported/engine-compatibility.js';
 import { importConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
+import { memberConfiguration } from '../../topologies/serve/member-configuration.js';
 import { findStockEngine } from '../../topologies/stock-executables.js';
 import { OutputPrinter } from '../output-printer.js';
 import { MIN_DOWN_AFTER_MS } from '../serve/serve-command.js';
@@ -133,9 +134,10 @@ function addUpServe(
       )
       .option('--shards <count>', 'divide the data among this many shards', countFrom(1))
       .option('--dir <directory>', DIR_HELP)
+      .option('--watch', 'let the dashboard cut a member off too; it is served in any case')
       .option('--watch-port <port>', "the dashboard's port (default: a free one)", portNumber),
   ).action(async (flags: UpServeFlags, command: Command) => {
-    const { demonstrateServe, memberConfiguration } = await import('./up-serve.js');
+    const { demonstrateServe } = await import('./up-serve.js');
     const screen = new OutputPrinter(terminal, platform, flags.json ?? false);
     const choice = portChoiceOf(flags, command);
     if (choice.port === 0 && flags.dir !== undefined)

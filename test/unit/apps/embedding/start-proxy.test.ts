@@ -21,7 +21,7 @@ test.each([{}, { tls: true, password: 'secret' }])(
       ...options,
     });
     onTestFinished(() => topology.stop());
-    const redis = new Redis({ ...topology.proxy!.ioredis(), retryStrategy: () => null });
+    const redis = new Redis({ ...topology.proxy.ioredis(), retryStrategy: () => null });
     onTestFinished(() => redis.disconnect());
     expect(await redis.incr('counter')).toBe(1);
     await (await topology.master()).kill();
@@ -35,7 +35,7 @@ test.each([{}, { tls: true, password: 'secret' }])(
 test('the proxy of a cluster goes on after a reset has given the nodes new ids', OPTIONS, async () => {
   const cluster = await startCluster({ proxy: true, replicas: 0, nodeTimeoutMs: 15_000 });
   onTestFinished(() => cluster.stop());
-  const redis = new Redis({ ...cluster.proxy!.ioredis(), retryStrategy: () => null });
+  const redis = new Redis({ ...cluster.proxy.ioredis(), retryStrategy: () => null });
   onTestFinished(() => redis.disconnect());
   expect(await redis.incr('counter')).toBe(1);
   await (await cluster.master('counter')).kill();

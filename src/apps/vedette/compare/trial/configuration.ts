@@ -6,7 +6,7 @@ import {
   textOfLines,
   type ImportedConfiguration,
 } from '../../../topologies/imported/imported-configuration.js';
-import { memberConfiguration } from '../../up/up-serve.js';
+import { memberConfiguration } from '../../../topologies/serve/member-configuration.js';
 import { identityOf, nameOfColumn } from '../topology-statistics.js';
 import { MARKER_PREFIX } from '../program/recorded-traffic.js';
 import { columnsOf, type Column, type CompareSettings } from '../settings.js';

@@ -26,12 +26,14 @@ import {
   clusterVariables,
   commonVariables,
   sentinelVariables,
+  serveVariables,
   urlOf,
-  withoutInherited,
   type Variables,
 } from '../../exec-environment-variables.js';
 import { waitUntil } from '../../../topologies/wait.js';
-import { demonstrateServe, memberConfiguration } from '../../up/up-serve.js';
+import { withoutInherited } from '../../../topologies/inherited-variables.js';
+import { memberConfiguration } from '../../../topologies/serve/member-configuration.js';
+import { startServeMembers } from '../../../topologies/serve/start-serve-group.js';
 import { timeoutMsOf, topologyOf, type Column, type CompareSettings } from '../settings.js';
 import { configurationOf } from './configuration.js';
 import { HARNESS_SIDE } from './faults.js';
@@ -188,25 +190,23 @@ async function startServeGroup(
   platform: Platform,
   _column: Column,
   { overridesTimeouts, downAfterMs }: Settings,
-  { network, directory }: Site,
+  site: Site,
   imported: ImportedConfiguration | null,
 ): Promise<StartedComponents> {
-  const { managed: _, ...configured } = memberConfiguration(imported);
-  const served = await demonstrateServe(
-    platform,
-    { ...configured, directory, ...(overridesTimeouts ? { downAfterMs } : {}) },
-    { port: 0, mayMove: false },
-    { newNetwork: () => (network === undefined ? {} : { network }) },
-  );
-  const { topology, roles, observer } = served;
+  const { topology, roles, firstMaster } = await startServeMembers(platform, {
+    ...memberConfiguration(imported),
+    ...site,
+    port: 0,
+    ...(overridesTimeouts ? { downAfterMs } : {}),
+  });
   return {
     topology,
     roles,
-    observer,
-    masters: [served.firstMaster],
-    proxy: served.proxy!.address,
-    sentinels: { addresses: served.sentinelAddresses, masterName: topology.masterName },
-    addresses: served.environment(),
+    observer: new LocalFailoverObserver(platform, topology.observed),
+    masters: [firstMaster],
+    proxy: topology.proxyAddress,
+    sentinels: { addresses: topology.sentinelAddresses, masterName: topology.masterName },
+    addresses: serveVariables(topology),
     waitReady: (limitMs) => waitUntil(platform, limitMs, () => roles.convergenceProblem()),
   };
 }

@@ -1,4 +1,4 @@
-/** The servers of `vedette up serve --shards`, for the observer. Each has the name and the state of the member that runs it. */
+/** The servers of a local `vedette serve` group with shards, for the observer. Each has the name and the state of the member that runs it. */
 import { formatAddress } from '../../../client/address.js';
 import { parseClusterNodes, rangesOf } from '../../../client/cluster-nodes.js';
 import { replyOrError, type ClientPlatform } from '../../../client/connection.js';
@@ -9,10 +9,10 @@ import type { ShardedLayout } from '../../../member/model/shard-layout.js';
 import { serverAddress, type MemberName } from '../../../member/model/member-list.js';
 import type { LocalMember } from '../../../operations/monitoring/live/local-topology.js';
 import { DEFAULT_TIMEOUT_MS } from '../../../operations/monitoring/reading/topology-survey.js';
-import { coversSlot } from '../../topologies/cluster/cluster-view.js';
-import { running } from '../../topologies/control/roles.js';
-import type { Member, MemberState } from '../../topologies/member.js';
-import type { Topology } from '../../topologies/topology.js';
+import { coversSlot } from '../cluster/cluster-view.js';
+import { running } from '../control/roles.js';
+import type { Member, MemberState } from '../member.js';
+import type { Topology } from '../topology.js';
 
 export interface ShardServer extends LocalMember {
   readonly state: MemberState;

@@ -1,15 +1,14 @@
-/** The roles of the members of `vedette up serve`. The master of a key is the member whose server owns it. */
+/** The roles of the members of a local `vedette serve` group. The master of a key is the member whose server owns it. */
 import { ClientConnection } from '../../../client/connection.js';
 import { infoFields } from '../../../client/info.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import { addressOf } from '../../../member/model/member-list.js';
-import { lagOf } from '../../topologies/control/replica-lag.js';
-import { flushMasters, running, type Roles } from '../../topologies/control/roles.js';
-import { LabError } from '../../topologies/errors.js';
-import type { Member } from '../../topologies/member.js';
+import { lagOf } from '../control/replica-lag.js';
+import { flushMasters, running, type Roles } from '../control/roles.js';
+import { LabError } from '../errors.js';
+import type { Member } from '../member.js';
 import { noteTextsOf } from '../../../member/model/status-report.js';
-import { COUNTER_KEY } from './demo-counter.js';
 import type { ServeGroupTopology } from './serve-group-topology.js';
 import type { ShardServers } from './shard-servers.js';
 
@@ -25,10 +24,9 @@ export class ServeGroupRoles implements Roles {
     private readonly slots: readonly number[],
   ) {}
 
-  static async of(topology: ServeGroupTopology): Promise<ServeGroupRoles> {
-    // The keyboard shortcuts apply faults to the first master, which should be the one with the demo counter's key.
+  static async of(topology: ServeGroupTopology, firstKey: string): Promise<ServeGroupRoles> {
     return new ServeGroupRoles(topology, [
-      keySlot(COUNTER_KEY),
+      keySlot(firstKey),
       ...((await topology.shardServers?.firstSlots()) ?? []),
     ]);
   }
@@ -69,7 +67,7 @@ export class ServeGroupRoles implements Roles {
     const { topology } = this;
     const members = running(topology.members);
     for (const member of members) {
-      const report = await topology.access.fetchReport(topology.nameOf(member));
+      const report = await topology.reportOf(member);
       if (!report.isReady) return `${member.name} is not ready. ${noteTextsOf(report).join(' ')}`.trimEnd();
     }
     if (topology.shardServers !== null) return this.shardConvergenceProblem(topology.shardServers);
@@ -87,7 +85,7 @@ export class ServeGroupRoles implements Roles {
   }
 
   async requestSwitchover(master: Member, key: string): Promise<void> {
-    const { shardServers, access, masterName } = this.topology;
+    const { shardServers, direct, serverCredentials, masterName } = this.topology;
     if (shardServers !== null) {
       const owner = await shardServers.ownerOf(keySlot(bytesFromText(key)));
       const replica = running(shardServers.all).find((each) => each.shard === owner?.shard && each !== owner);
@@ -95,11 +93,11 @@ export class ServeGroupRoles implements Roles {
       await replica.call('CLUSTER', 'FAILOVER');
       return;
     }
-    const connection = await ClientConnection.connect(access.machine, {
+    const connection = await ClientConnection.connect(direct, {
       address: addressOf(this.topology.nameOf(master), 'sentinel'),
       connectTimeoutMs: REQUEST_TIMEOUT_MS,
       callTimeoutMs: REQUEST_TIMEOUT_MS,
-      ...access.credentials,
+      ...serverCredentials,
     });
     await connection.call('SENTINEL', 'FAILOVER', masterName).finally(() => connection.close());
   }
@@ -118,9 +116,7 @@ export class ServeGroupRoles implements Roles {
     if (topology.shardServers !== null) return (await topology.shardServers.ownerOf(slot))?.member ?? null;
     const members = running(topology.members);
     // A member that has just started may not respond yet.
-    const reports = await Promise.allSettled(
-      members.map((member) => topology.access.fetchReport(topology.nameOf(member))),
-    );
+    const reports = await Promise.allSettled(members.map((member) => topology.reportOf(member)));
     const leaders = reports.flatMap((report, index) => {
       const server = report.status === 'fulfilled' ? report.value.servers.at(0)?.view : null;
       return server?.isLeading === true ? [{ member: members[index], term: server.term }] : [];

@@ -1,5 +1,7 @@
 /** Three members of `vedette serve` on neighbouring ports of this machine, and a proxy that no fault hits. */
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import { ClientConnection } from '../../../client/connection.js';
+import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { shardedLayoutOf } from '../../../member/model/shard-layout.js';
 import {
@@ -8,26 +10,29 @@ import {
   requiredPorts,
   type MemberName,
 } from '../../../member/model/member-list.js';
-import { linesWith } from '../../topologies/configuration.js';
-import { LabError } from '../../topologies/errors.js';
-import { SOURCE_ADDRESS_VARIABLE } from '../../topologies/fault-network.js';
-import { CONFIGURATION_FILE, Member } from '../../topologies/member.js';
-import { executablePath } from '../../topologies/programs.js';
-import type { TopologyProxy } from '../../topologies/topology-proxy.js';
-import { HOST, Topology, type TopologySettings } from '../../topologies/topology.js';
-import { waitUntil } from '../../topologies/wait.js';
-import { noteTextsOf } from '../../../member/model/status-report.js';
-import { MemberClient } from '../serve/member-client.js';
-import { withoutInherited } from '../exec-environment-variables.js';
+import { linesWith } from '../configuration.js';
+import { LabError } from '../errors.js';
+import { SOURCE_ADDRESS_VARIABLE } from '../fault-network.js';
+import { CONFIGURATION_FILE, Member } from '../member.js';
+import { executablePath } from '../programs.js';
+import type { TopologyProxy } from '../topology-proxy.js';
+import { HOST, Topology, type TopologySettings } from '../topology.js';
+import { waitUntil } from '../wait.js';
+import { noteTextsOf, type Report } from '../../../member/model/status-report.js';
+import { passwordLogin } from '../../../member/model/internal-users.js';
+import { queryMember } from '../../../member/peers/protocol.js';
+import type { LocalTopology } from '../../../operations/monitoring/live/local-topology.js';
+import { withoutInherited } from '../inherited-variables.js';
 import { ShardServers } from './shard-servers.js';
 import { startServeGroupProxy } from './serve-group-proxy.js';
 
 export const MEMBER_COUNT = 3;
 const SHOWN_LOG_LINES = 5;
+const REPORT_TIMEOUT_MS = 2000;
 
 export interface ServeGroupSettings extends Pick<
   TopologySettings,
-  'directory' | 'startTimeoutMs' | 'network' | 'access' | 'sources'
+  'directory' | 'password' | 'startTimeoutMs' | 'network' | 'access' | 'sources'
 > {
   /** The first member's port for clients. The proxy has the one below. */
   readonly port: number;
@@ -53,8 +58,8 @@ export class ServeGroupTopology extends Topology {
   readonly names: readonly MemberName[];
   /** Each member has the address of its server, by which failover events and the dashboard name it. */
   readonly members: readonly Member[];
-  /** A client for the members that no link fault affects. */
-  readonly access: MemberClient;
+  /** A platform whose connections to the members no link fault affects. */
+  readonly direct: Platform;
   proxy: TopologyProxy | null = null;
   /** Null without shards. */
   shardServers: ShardServers | null = null;
@@ -66,9 +71,8 @@ export class ServeGroupTopology extends Topology {
     super(platform, { ownSessions: true, ...settings });
     const { network, shardCount, downAfterMs, directives = [] } = settings;
     this.names = namesFrom(settings.port, this.host);
-    const direct =
+    this.direct =
       network === undefined ? platform : { ...platform, network: network.bypassing(platform.network) };
-    this.access = new MemberClient(direct, this.loginFlags);
     const flags = [
       '--members',
       this.names.join(),
@@ -101,9 +105,55 @@ export class ServeGroupTopology extends Topology {
     });
   }
 
-  /** The members' password, which overrides the user's environment variables. */
-  get loginFlags(): { readonly password: string } {
-    return { password: this.password ?? '' };
+  get proxyAddress(): HostAndPort {
+    return { host: this.host, port: this.settings.port - 1 };
+  }
+
+  get sentinelAddresses(): HostAndPort[] {
+    return this.names.map((name) => addressOf(name, 'sentinel'));
+  }
+
+  /** The group for an observer of failovers. A member publishes their steps at its port for Sentinel clients. */
+  get observed(): LocalTopology {
+    const { members, masterName, logins, shardServers, sentinelAddresses } = this;
+    const sentinels = members.map((member, index) => {
+      const { name, engine, state, logFile } = member;
+      const announced = sentinelAddresses[index];
+      const address = { host: member.address.host, port: announced.port };
+      return {
+        name,
+        engine,
+        state,
+        logFile,
+        role: 'sentinel',
+        address,
+        announced,
+        call: member.call.bind(member),
+      };
+    });
+    return {
+      ...(shardServers === null
+        ? { members: [...members, ...sentinels], masterName }
+        : { members: shardServers.all }),
+      logins,
+      forClients: () => this.forClients(),
+    };
+  }
+
+  /** Rejects if the member does not respond. */
+  reportOf(member: Member): Promise<Report> {
+    const { direct, password } = this;
+    const login = passwordLogin(direct.hash, password === undefined ? [] : [password]);
+    const request = { groupToken: null, ...login, wantsSecret: false, sender: null, order: null };
+    const address = addressOf(this.nameOf(member), 'peers');
+    const connection = new ClientConnection(direct, { address, connectTimeoutMs: REPORT_TIMEOUT_MS });
+    return new Promise<Report>((resolve, reject) =>
+      queryMember(connection, request, REPORT_TIMEOUT_MS, (response) =>
+        isError(response)
+          ? reject(new Error(`${member.name} gives no report: ${response.message}`, { cause: response }))
+          : resolve(response.report),
+      ),
+    ).finally(() => connection.close());
   }
 
   nameOf(member: Member): MemberName {
@@ -128,25 +178,25 @@ export class ServeGroupTopology extends Topology {
   }
 
   protected async bringUp(remainingMs: () => number): Promise<void> {
-    const { platform, names, access } = this;
+    const { platform } = this;
     await Promise.all(this.members.map((member) => member.start(remainingMs())));
-    for (const [index, member] of this.members.entries())
+    for (const member of this.members)
       await waitUntil(platform, remainingMs(), async () => {
         if (member.state === 'down') {
           const lines = member.readLog().trim().split('\n').slice(-SHOWN_LOG_LINES);
           throw new LabError('NOT_STARTED', `${member.name} exited:\n${lines.join('\n')}`);
         }
-        const report = await access.fetchReport(names[index]);
+        const report = await this.reportOf(member);
         return report.isReady ? null : `${member.name}. ${noteTextsOf(report).join(' ')}`;
       });
     // A directory from an earlier run keeps its own number of shards.
-    const layout = shardedLayoutOf((await access.fetchReport(names[0])).group);
-    this.shardServers ??= layout && new ShardServers(access.machine, this, layout);
-    this.proxy ??= await startServeGroupProxy(platform, this, this.settings.port - 1);
+    const layout = shardedLayoutOf((await this.reportOf(this.members[0])).group);
+    this.shardServers ??= layout && new ShardServers(this.direct, this, layout);
+    this.proxy ??= await startServeGroupProxy(platform, this, this.proxyAddress.port);
   }
 
   protected async openRelays(): Promise<void> {
     await this.relay(this.members, (member) => requiredPorts(this.nameOf(member), this.settings.shardCount));
-    await this.network?.expose({ host: HOST, port: this.settings.port - 1 });
+    await this.network?.expose({ host: HOST, port: this.proxyAddress.port });
   }
 }

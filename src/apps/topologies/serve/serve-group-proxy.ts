@@ -1,12 +1,12 @@
-/** The proxy of `vedette up serve`. It is a sidecar proxy, so the members include its latencies in the load that they report. */
+/** The proxy of a local `vedette serve` group. It is a sidecar proxy, so the members include its latencies in the load that they report. */
 import { createLogger } from '../../../base/log/logger.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { SidecarProxy } from '../../../member/sidecar-proxy.js';
 import type { ServeError } from '../../../member/model/errors.js';
 import { parseMemberName, type MemberName } from '../../../member/model/member-list.js';
-import { LabError } from '../../topologies/errors.js';
-import type { TopologyProxy } from '../../topologies/topology-proxy.js';
-import { HOST, type Topology } from '../../topologies/topology.js';
+import { LabError } from '../errors.js';
+import type { TopologyProxy } from '../topology-proxy.js';
+import { HOST, type Topology } from '../topology.js';
 
 /** @throws ServeError, LabError */
 export async function startServeGroupProxy(
