@@ -91,7 +91,6 @@ class Writers {
   }
 
   chooseShard = () => 0;
-  pendingCommands = () => [];
 
   async finish() {
     this.hasEnded = true;

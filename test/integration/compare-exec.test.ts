@@ -22,6 +22,7 @@ test(
           'redis.conf',
           '--hold',
           '1s',
+          '--verbose',
           '--max-lost',
           '0',
         ],
@@ -41,7 +42,7 @@ test(
       uncheckedWrites: 0,
       errorReplies: { CLUSTERDOWN: expect.any(Number) },
     });
-    expect(trial().evidence.lost.unreplicated).toBeGreaterThan(0);
+    expect(trial().evidence!.lost.unreplicated).toBeGreaterThan(0);
     expect(trial().check).toEqual({ exitStatus: 0, output: 'split-brain: 1 key\n' });
     expect(errors).toContain('fails the fault split-brain under Cluster');
     expect(output).toMatch(/lost by asynchronous replication[^]*durable mode[^]*cluster-node-timeout\s+2000/);

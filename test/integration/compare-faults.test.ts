@@ -37,17 +37,14 @@ async function spoilFirstElection(): Promise<void> {
 }
 
 describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
-  test('shows all kinds of topologies of Vedette', async () => {
+  test("compares Vedette's three topologies, and says which to choose", async () => {
     const { results, said } = await compareOnce('kill', 'vedette');
     expect(results.columns.map(nameOfColumn)).toEqual([
-      'Sentinel',
-      'Cluster',
-      'fast Cluster',
-      'guarded Sentinel',
-      'guarded Cluster',
+      'Vedette Sentinel',
+      'Vedette Cluster',
       'vedette serve',
     ]);
-    expect(said).toMatch(/guarded Cluster +vedette serve/);
+    expect(said).toMatch(/Vedette Cluster +vedette serve[^]*(choose|about equal)/i);
     for (const { trials } of results.columns) expect(trials[0]!.promotions).toBeGreaterThan(0);
   });
 
@@ -97,7 +94,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     });
     child.kill('SIGINT');
     expect(await status).toBe(130);
-    expect(said.replaceAll('\n', ' ')).toContain('The run ended after 1 of 2 trials.');
+    expect(said.replace(/\s+/g, ' ')).toContain('The run ended after 1 of 2 trials.');
     const { columns } = parseResults(readFileSync(file, 'utf8'));
     expect(columns.map(({ trials }) => trials.length)).toEqual([1, 0]);
     // A topology removes its directory after its processes have ended.
@@ -125,7 +122,10 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
 
   test('waits for a second election of stock sentinels, and gives the reason for a skipped column', async () => {
     needs('redis');
-    const [, { results, said }] = await Promise.all([spoilFirstElection(), compareOnce('sentinel-kill')]);
+    const [, { results, said }] = await Promise.all([
+      spoilFirstElection(),
+      compareOnce('sentinel-kill', 'stock', '--verbose'),
+    ]);
     expect(said).toContain('Redis Cluster, sentinel-kill: Skipped: a cluster has no sentinels');
     expect(results.columns[1]).toMatchObject({ trials: [], version: null });
     expect(results.columns[0]!.trials[0]!.promotions).toBe(1);

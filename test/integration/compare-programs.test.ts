@@ -86,6 +86,6 @@ test(
     );
     if (status === 1) return expect(errors).toMatch(/does not apply.*only on a loop device/);
     expect(own().lost).toBeGreaterThan(0);
-    expect(trial().evidence.lost).toEqual({ power: own().lost });
+    expect(trial().evidence!.lost).toEqual({ power: own().lost });
   },
 );

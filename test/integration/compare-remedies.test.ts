@@ -1,7 +1,7 @@
 /** Each remedy of `vedette compare` is given for a real failure, and the cell passes once it is applied. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Cause } from '../../src/apps/vedette/compare/verdict/failure-causes.js';
+import type { Cause } from '../../src/apps/vedette/compare/verdict/judgment.js';
 import { measuredAs } from '../../src/apps/vedette/compare/verdict/client-settings.js';
 import { REMEDIES, type Remedy } from '../../src/apps/vedette/compare/verdict/suggested-fixes.js';
 import { ROOT } from '../support/documentation.js';

@@ -5,10 +5,13 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { renderHtml } from '../../src/apps/vedette/compare/report/html.js';
+import { reportOf } from '../../src/apps/vedette/compare/report/report.js';
 import { ELECTION_DELAYS } from '../../src/apps/vedette/compare/settings.js';
 import { startTrialTopology } from '../../src/apps/vedette/compare/trial/trial-topology.js';
 import { runVedette } from '../../src/apps/vedette/program.js';
-import { exampleResults } from '../support/comparison.js';
+import { exampleResults, resultsOf } from '../support/comparison.js';
+import { newPage } from '../support/dashboard.js';
 import { needs } from '../support/programs.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
 import { compareOnce, directory, inDirectory, platform, SHOWN, TRIALS_LIMIT_MS } from './compare-runs.js';
@@ -17,8 +20,8 @@ const run = promisify(execFile);
 
 describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
   test('measures each phase after the kill of a master, and prints the scorecard', async () => {
-    const { results, said } = await compareOnce('kill');
-    expect(said).toMatch(/Redis Sentinel +Redis Cluster\nkill +(pass|FAIL) +(pass|FAIL)/);
+    const { results, said } = await compareOnce('kill', 'stock', '--verbose');
+    expect(said).toMatch(/Redis Sentinel +Redis Cluster\nkill +[\d.]+ s, \d+% of keys +[\d.]+ s/);
     expect(said).toMatch(/expected +\d+ to \d+/);
     expect(results.columns.map(({ mode }) => mode)).toEqual(['sentinel', 'cluster']);
     for (const { trials, version } of results.columns) {
@@ -62,8 +65,8 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
 
   test.each([
     [['--fault', 'earthquake'], /partition-master/],
-    [['--engine', 'keydb'], /vedette, stock or/],
-    [['--election-delay', 'fast,slow'], /standard, fast or/],
+    [['--engine', 'keydb'], /one or more of vedette, stock/],
+    [['--election-delay', 'fast,slow'], /one or more of standard, fast/],
     [['--election-delay', 'fast', '--engine', 'stock'], /no fast election/],
     [['--election-delay', 'standard,fast', '--durable'], /Choose standard or fast/],
     [['--fast', '--engine', 'stock'], /no down-when-refused/],
@@ -105,7 +108,9 @@ describe('the report in a browser', () => {
     const redraw = inDirectory(SHOWN.find(([flag]) => flag === '--from')!);
     const [, resultsFile, , reportFile] = redraw as [string, string, string, string];
     writeFileSync(resultsFile, JSON.stringify(exampleResults()));
-    expect(await runVedette(platform, new ScriptedTerminal(false), ['compare', ...redraw])).toBe(0);
+    expect(
+      await runVedette(platform, new ScriptedTerminal(false), ['compare', ...redraw, '--max-lost', '0']),
+    ).toBe(2);
     const report = readFileSync(reportFile, 'utf8');
     // The report is a single file that loads nothing from the network.
     expect(report).not.toMatch(/(?:src|href)="(?!data:|#)/);
@@ -133,10 +138,28 @@ describe('the report in a browser', () => {
     };
     expect(wrong).toEqual([]);
     expect(charts.map(({ id }) => id)).toEqual(['timeline-kill', 'throughput-kill']);
-    expect(stdout).toContain('<b>FAIL</b> lost');
+    expect(stdout).toContain('<b>FAIL</b> 3&nbsp;lost');
     // An empty canvas has a single color.
     for (const { colors } of charts) expect(colors).toBeGreaterThan(10);
     expect(stdout).toContain('<th scope="row">… lost</th><td>3</td><td>3</td>');
     expect(stdout).toMatch(/class="scorecard"[^]*3 writes were lost[^]*<canvas/);
+  });
+
+  test.each([320, 390, 700])('shows each figure whole on a screen of %i pixels', async (width) => {
+    const columns = ([undefined, 'early', 'guarded'] as const).flatMap((variant) =>
+      exampleResults().columns.map((column) => ({ ...column, variant })),
+    );
+    const page = await newPage({ viewport: { width, height: 800 } });
+    await page.setContent(renderHtml(platform, reportOf(resultsOf(columns))));
+    await page.locator('summary').click();
+    const cut = await page.evaluate(`[...document.querySelectorAll('td')].flatMap((cell) => {
+      const range = document.createRange();
+      range.selectNodeContents(cell);
+      const isOutside = range.getBoundingClientRect().right > Math.min(innerWidth, cell.getBoundingClientRect().right + 1);
+      const isBroken = /^[\d.]+$/.test(cell.textContent) && range.getClientRects().length > 1;
+      return isOutside || isBroken ? cell.textContent : [];
+    })`);
+    expect(await page.locator('.figures td').count()).toBeGreaterThan(100);
+    expect(cut).toEqual([]);
   });
 });

@@ -9,9 +9,12 @@ import {
   type ProgramResult,
   type TrialResult,
 } from '../../src/apps/vedette/compare/results.js';
+import { runVedette } from '../../src/apps/vedette/program.js';
+import { VirtualWorld } from '../../src/base/platform/virtual/index.js';
 import { analyse } from '../../src/apps/vedette/compare/verdict/trial-analysis.js';
 import { budgetOf } from '../../src/apps/vedette/compare/expected-outage.js';
 import type { Durability, ElectionDelay, Fault, Mode } from '../../src/apps/vedette/compare/settings.js';
+import { ScriptedTerminal } from './scripted-terminal.js';
 
 export const OLD = '127.0.0.1:7000';
 export const NEW = '127.0.0.1:7001';
@@ -53,7 +56,12 @@ export function observationOf(mode: Mode, changes: Partial<Observation> = {}): O
     at(1030, 'sentinel-2', '+odown', 'master mymaster 127.0.0.1 7000 #quorum 2/2'),
     at(1031, 'sentinel-2', '+try-failover', 'master mymaster 127.0.0.1 7000'),
     at(1050, 'sentinel-2', '+elected-leader', 'master mymaster 127.0.0.1 7000'),
-    at(1080, 'sentinel-2', '+promoted-slave', 'slave 127.0.0.1:7001'),
+    at(
+      1080,
+      'sentinel-2',
+      '+promoted-slave',
+      'slave 127.0.0.1:7001 127.0.0.1 7001 @ mymaster 127.0.0.1 7000',
+    ),
     at(1081, 'sentinel-2', '+switch-master', 'mymaster 127.0.0.1 7000 127.0.0.1 7001'),
     at(1090, 'sentinel-1', '+switch-master', 'mymaster 127.0.0.1 7000 127.0.0.1 7001'),
   ];
@@ -74,11 +82,11 @@ export function observationOf(mode: Mode, changes: Partial<Observation> = {}): O
     lostWrites: [],
     repeats: { count: 0 },
     unchecked: {},
-    unanswered: [],
+    lag: null,
     blockingLines: [],
     stallMs: 12,
     events,
-    faulted: { address: OLD, shard: 0 },
+    faulted: { address: OLD, shard: 0, servers: ['node-1', 'node-4'] },
     faultMs: FAULT_MS,
     failoverMs: events.find(({ event }) => event === 'promoted')?.atMs ?? null,
     repairMs: FAULT_MS + 2000,
@@ -90,16 +98,8 @@ export function observationOf(mode: Mode, changes: Partial<Observation> = {}): O
 }
 
 /** The part of an observation that tells of the user's program. */
-export function programOf(
-  result: Partial<ProgramResult> = {},
-  lookUpsMs: readonly number[] = [],
-): Observation['program'] {
-  const usual = { exitStatus: null, hasExitedEarly: false, errorReplies: {}, uncheckedWrites: 0 };
-  return {
-    result: { ...usual, ...result },
-    lookUps: lookUpsMs.map((atMs) => ({ server: 'sentinel', atMs })),
-    usesProxy: false,
-  };
+export function programOf(result: Partial<ProgramResult> = {}): ProgramResult {
+  return { exitStatus: null, hasExitedEarly: false, errorReplies: {}, uncheckedWrites: 0, ...result };
 }
 
 export function columnOf(
@@ -157,4 +157,15 @@ export function exampleResults(): CompareResults {
       columnOf(mode, [analyse(observationOf(mode)), analyse(observationOf(mode, { lostWrites: [5, 6, 7] }))]),
     ),
   );
+}
+
+/** Runs `vedette compare --from` on a virtual disk. */
+export async function redraw(results: object, ...flags: string[]) {
+  const platform = new VirtualWorld({ seed: 1 }).createProcess('tool');
+  platform.disk.writeFileSync('results.json', Buffer.from(JSON.stringify(results)));
+  platform.disk.makeDirectorySync('reports');
+  const terminal = new ScriptedTerminal(false);
+  const status = await runVedette(platform, terminal, ['compare', '--from', 'results.json', ...flags]);
+  const read = (file: string): string => platform.disk.readFileSync(file).toString();
+  return { status, read, output: Buffer.from(terminal.output, 'latin1').toString(), errors: terminal.errors };
 }

@@ -80,6 +80,8 @@ export class Member extends EventEmitter<MemberEvents> {
   readonly logFile: string;
   /** Tasks that run at each start, right after the process has been created. */
   readonly startTasks: (() => Promise<void>)[] = [];
+  /** The monotonic time at which the process first responded after its last start. It may still have been loading its data. */
+  respondedAtMs: number | null = null;
   private child: ChildProcess | null = null;
   private isPaused = false;
   private killedAtMs: number | null = null;
@@ -124,6 +126,7 @@ export class Member extends EventEmitter<MemberEvents> {
     if (this.child !== null) throw new LabError('WRONG_STATE', `${this.name} is not down`);
     this.output = '';
     this.killedAtMs = null;
+    this.respondedAtMs = null;
     const { command, environment } = this.options;
     const [program, ...args] = command ?? [programOf(this.engine, this.role), this.configurationFile];
     this.child = this.platform.processes.spawn(
@@ -255,12 +258,15 @@ export class Member extends EventEmitter<MemberEvents> {
     if (this.child === null) throw this.notStarted();
     if (this.options.command !== undefined) {
       (await this.openConnection()).close();
+      this.respondedAtMs ??= this.platform.clock.monotonicMs();
       return null;
     }
     const processId = await this.info('process_id', 'server');
     if (this.child === null) throw this.notStarted();
-    if (processId === String(this.child.pid)) return this.loadingProblem();
-    return `${this.name}: process ${processId} answers at ${formatAddress(this.address)}`;
+    if (processId !== String(this.child.pid))
+      return `${this.name}: process ${processId} answers at ${formatAddress(this.address)}`;
+    this.respondedAtMs ??= this.platform.clock.monotonicMs();
+    return this.loadingProblem();
   }
 
   /** A server refuses most commands until it has loaded its data. */

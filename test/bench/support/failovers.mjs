@@ -10,7 +10,13 @@ import { platform } from './harness.mjs';
  * @param openLoad other clients than the built-in ones
  */
 export async function measureKills(flags, isWanted = () => true, openLoad = undefined) {
-  const given = await completeSettings(platform, { rate: 500, clients: 10, engine: ['vedette'], ...flags });
+  const given = await completeSettings(platform, {
+    fault: ['kill'],
+    rate: 500,
+    clients: 10,
+    engine: ['vedette'],
+    ...flags,
+  });
   const settings = { ...given, waitsForRejoin: false };
   const plan = (await planOf(platform, settings)).filter(({ column }) => isWanted(column));
   const events = { onTrial: ({ column }, number) => console.error(`trial ${number}: ${column.mode}`) };

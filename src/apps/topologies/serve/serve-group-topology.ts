@@ -135,7 +135,8 @@ export class ServeGroupTopology extends Topology {
       ...(shardServers === null
         ? { members: [...members, ...sentinels], masterName }
         : { members: shardServers.all }),
-      logins,
+      // The port for Sentinel clients has the login of the servers.
+      logins: { server: logins.server, sentinel: logins.server },
       forClients: () => this.forClients(),
     };
   }

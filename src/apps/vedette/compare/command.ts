@@ -2,15 +2,13 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
-import { LabError } from '../../topologies/errors.js';
-import { canRelay } from '../../topologies/fault-network.js';
 import { adaptToEngine } from '../../topologies/imported/engine-compatibility.js';
 import {
   importConfiguration,
   type ConfigurationFiles,
 } from '../../topologies/imported/imported-configuration.js';
 import { addConfigOption, addSentinelConfigOptions } from '../configuration-flags.js';
-import { countFrom, ENGINE_NAMES, millisecondsFrom, type EngineName } from '../option-values.js';
+import { countFrom, ENGINE_NAMES, millisecondsFrom } from '../option-values.js';
 import { OutputPrinter } from '../output-printer.js';
 import { MIN_DOWN_AFTER_MS } from '../serve/serve-command.js';
 import { formatTable } from '../text-layout.js';
@@ -22,6 +20,7 @@ import {
   FAULT_TEXTS,
   FAULTS,
   STANDARD_FAULTS,
+  TELLING_FAULTS,
   TOPOLOGIES,
   type CompareSettings,
   type ElectionDelay,
@@ -44,13 +43,14 @@ export interface CompareFlags extends ConfigurationFiles, EngineFlags, Limits, O
   readonly guards?: true;
   readonly proxy?: true;
   readonly tls?: true;
+  readonly verbose?: true;
   readonly exec?: string;
   readonly check?: string;
   readonly hold?: number;
   readonly topology?: readonly TopologyName[];
 }
 
-const DEFAULT_TRIALS = { builtIn: 10, program: 3, severalFaults: 1 };
+const DEFAULT_TRIALS = { builtIn: 10, program: 3, tellingFaults: 2, severalFaults: 1 };
 const DEFAULT_DOWN_AFTER_MS = 1000;
 const DEFAULT_HOLD_MS = 15_000;
 const LIMITS = ['maxPause', 'maxFailed', 'maxLost', 'maxRepeated'] as const;
@@ -62,13 +62,16 @@ export function addCompareCommand(
   onStatus: (status: number) => void,
 ): void {
   compareOptions(
-    program.command('compare').description('test which faults a service survives, in each kind of topology'),
+    program
+      .command('compare')
+      .description('compare Sentinel, Cluster and `vedette serve` in failovers, or test a service'),
   ).action(async (flags: CompareFlags) => {
     // The module is loaded on demand, because the other commands do not need its libraries.
     const { compare, redraw } = await import('./compare.js');
     const screen = new OutputPrinter(terminal, platform, false);
     const request = {
       outputs: flags,
+      isVerbose: flags.verbose ?? false,
       limits: Object.fromEntries(
         LIMITS.flatMap((name) => (flags[name] === undefined ? [] : [[name, flags[name]]])),
       ),
@@ -81,8 +84,6 @@ export function addCompareCommand(
 
 /** Adds the engines and the user's configuration to {@link settingsOf}. @throws LabError, RangeError */
 export async function completeSettings(platform: Platform, flags: CompareFlags): Promise<CompareSettings> {
-  if (flags.exec !== undefined && !canRelay(platform))
-    throw new LabError('NOT_SUPPORTED', '--exec needs Linux');
   const settings = { ...settingsOf(flags), engines: await findEngines(platform, flags) };
   const imported = importConfiguration(platform, flags);
   if (imported === null) return settings;
@@ -117,13 +118,13 @@ function compareOptions(command: Command): Command {
     )
     .option(
       '--fault <names>',
-      'one or more of the faults below, or standard (default: standard with --exec and without --topology, otherwise kill)',
-      listOf(faultNames),
+      'one or more of the faults below, or standard (default: kill, restart and partition-master; standard with --exec; kill with --topology)',
+      adding(faultNames),
     )
     .option(
       '--topology <names>',
-      `one or more of ${TOPOLOGIES.join(', ')} (default: those without a proxy, and serve)`,
-      listOf(topologyNames),
+      `one or more of ${TOPOLOGIES.join(', ')} (default: Vedette's Sentinel and Cluster, and serve; with --exec, those without a proxy)`,
+      adding((text) => inOrder(TOPOLOGIES, text)),
     )
     .option(
       '--max-pause <time>',
@@ -143,7 +144,7 @@ function compareOptions(command: Command): Command {
     .option('--max-repeated <count>', 'a trial fails if more writes run twice (default: 0)', countFrom(0))
     .option(
       '--trials <count>',
-      'trials for each fault and topology (default: 1 with several faults, 3 with --exec, otherwise 10)',
+      'trials for each fault and topology (default: 2 with the default faults, 1 with several others, 3 with --exec, otherwise 10)',
       countFrom(1),
     )
     .option(
@@ -156,13 +157,13 @@ function compareOptions(command: Command): Command {
     .option(
       '--engine <names>',
       'one or more of vedette, stock, redis and valkey, such as vedette,stock',
-      engineNames,
+      (text) => namesIn(text, ENGINE_NAMES),
       ['vedette'],
     )
     .option(
       '--election-delay <names>',
-      "the election delay of Vedette's cluster: standard, fast, or standard,fast (default: both; standard with --durable, --exec or several faults)",
-      electionDelayNames,
+      "the election delay of Vedette's cluster: standard, fast, or standard,fast (default: as shipped; standard in a stand-in for Redis)",
+      (text) => inOrder(ELECTION_DELAYS, text),
     )
     .option('--durable', 'compare plain and durable mode: lost writes, stale reads, and the cost')
     .option('--fast', 'also measure Vedette with down-when-refused, as in `vedette up --fast`')
@@ -174,6 +175,7 @@ function compareOptions(command: Command): Command {
       'directory of the Redis or Valkey executables, if not on the PATH; may be repeated',
       (directory, earlier: readonly string[] = []) => [...earlier, directory],
     )
+    .option('--verbose', 'also print the phases of the failovers, all other figures, and the setup')
     .option('--out <file>', 'write the report as a single HTML file')
     .option('--markdown <file>', "write the report as Markdown, for a CI job's summary")
     .option('--junit <file>', 'write the scorecard as JUnit XML')
@@ -189,36 +191,58 @@ function faultsHelp(): string {
 
 /** @throws RangeError for options that contradict each other */
 export function settingsOf(flags: CompareFlags): Omit<CompareSettings, 'engines'> {
-  const comparesDurability = flags.durable ?? false;
-  if (comparesDurability && flags.engine.some((name) => name !== 'vedette')) {
-    throw new RangeError(
+  const { exec: command, hold: holdMs = DEFAULT_HOLD_MS, topology, masterName, electionDelay } = flags;
+  const isStockOnly = !flags.engine.includes('vedette');
+  const ownTopology = topology?.find((name) => name === 'serve' || name.startsWith('guarded'));
+  const canServe = (flags.downAfter ?? Infinity) >= MIN_DOWN_AFTER_MS;
+  const lacks = (feature: string): string => `Stock Redis has no ${feature}. Add vedette to --engine`;
+  const conflicts: [applies: boolean | undefined, message: string][] = [
+    [
+      flags.durable && flags.engine.some((name) => name !== 'vedette'),
       '--durable compares two modes of Vedette: stock Redis has only one. Leave out --engine',
-    );
-  }
-  if (flags.fast === true && !flags.engine.includes('vedette'))
-    throw new RangeError('Stock Redis has no down-when-refused. Add vedette to --engine');
-  if (flags.guards === true && !flags.engine.includes('vedette'))
-    throw new RangeError('Stock Redis has no data-loss guards. Add vedette to --engine');
-  const { exec: command, hold: holdMs = DEFAULT_HOLD_MS, topology, masterName } = flags;
-  if (command !== undefined && flags.tls === true)
-    throw new RangeError('--exec cannot observe encrypted connections. Leave out --tls');
+    ],
+    [
+      flags.durable && electionDelay?.length === 2,
+      '--durable compares two modes with the same election delay. Choose standard or fast',
+    ],
+    [isStockOnly && flags.fast, lacks('down-when-refused')],
+    [isStockOnly && flags.guards, lacks('data-loss guards')],
+    [isStockOnly && electionDelay?.includes('fast'), lacks('fast election')],
+    [isStockOnly && ownTopology !== undefined, lacks(`topology ${ownTopology}`)],
+    [command !== undefined && flags.tls, '--exec cannot observe encrypted connections. Leave out --tls'],
+    [
+      !canServe && topology?.includes('serve'),
+      `vedette serve needs a --down-after of at least ${MIN_DOWN_AFTER_MS}ms`,
+    ],
+  ];
+  for (const [applies, message] of conflicts) if (applies) throw new RangeError(message);
+  const hasShippedDefaults = command === undefined && topology === undefined;
   const faults =
-    flags.fault ?? (command !== undefined && topology === undefined ? STANDARD_FAULTS : ['kill']);
+    flags.fault ??
+    (hasShippedDefaults ? TELLING_FAULTS : topology === undefined ? STANDARD_FAULTS : ['kill']);
   const hasSeveral = faults.length > 1;
+  const trials = DEFAULT_TRIALS[hasSeveral ? 'severalFaults' : command === undefined ? 'builtIn' : 'program'];
   return {
     faults,
-    trials:
-      flags.trials ??
-      DEFAULT_TRIALS[hasSeveral ? 'severalFaults' : command === undefined ? 'builtIn' : 'program'],
+    trials: flags.trials ?? (faults === TELLING_FAULTS ? DEFAULT_TRIALS.tellingFaults : trials),
     downAfterMs: flags.downAfter ?? DEFAULT_DOWN_AFTER_MS,
     overridesTimeouts: flags.downAfter !== undefined,
     rate: flags.rate,
     clients: flags.clients,
-    electionDelays: electionDelaysOf(flags, hasSeveral),
-    comparesDurability,
+    hasShippedDefaults,
+    electionDelays: electionDelay,
+    comparesDurability: flags.durable ?? false,
     hasEarlyColumns: flags.fast ?? false,
     hasTls: flags.tls ?? false,
-    topologies: topologiesOf(flags),
+    topologies: topology ?? [
+      'sentinel',
+      'cluster',
+      ...(flags.proxy ? (['proxy', 'cluster-proxy'] as const) : []),
+      ...(hasShippedDefaults || flags.durable || flags.guards
+        ? []
+        : (['guarded-sentinel', 'guarded-cluster'] as const)),
+      ...(flags.durable || flags.tls || !canServe ? [] : (['serve'] as const)),
+    ],
     waitsForRejoin: !hasSeveral,
     ...(flags.guards === true ? { hasGuards: true } : {}),
     ...(masterName === undefined ? {} : { masterName }),
@@ -227,82 +251,25 @@ export function settingsOf(flags: CompareFlags): Omit<CompareSettings, 'engines'
   };
 }
 
-function topologiesOf({
-  topology,
-  engine,
-  proxy,
-  durable,
-  guards,
-  tls,
-  downAfter,
-}: CompareFlags): readonly TopologyName[] {
-  const canServe = (downAfter ?? Infinity) >= MIN_DOWN_AFTER_MS;
-  const own = topology?.find((name) => name === 'serve' || name.startsWith('guarded'));
-  if (own !== undefined && !engine.includes('vedette'))
-    throw new RangeError(`Stock Redis has no topology ${own}. Add vedette to --engine`);
-  if (topology?.includes('serve') === true && !canServe)
-    throw new RangeError(`vedette serve needs a --down-after of at least ${MIN_DOWN_AFTER_MS}ms`);
-  return (
-    topology ?? [
-      'sentinel',
-      'cluster',
-      ...(proxy ? (['proxy', 'cluster-proxy'] as const) : []),
-      ...(durable || guards ? [] : (['guarded-sentinel', 'guarded-cluster'] as const)),
-      ...(durable || tls || !canServe ? [] : (['serve'] as const)),
-    ]
-  );
-}
-
-function electionDelaysOf(
-  { electionDelay, engine, durable, exec }: CompareFlags,
-  hasSeveralFaults: boolean,
-): readonly ElectionDelay[] {
-  if (electionDelay === undefined)
-    return durable === true || exec !== undefined || hasSeveralFaults ? ['standard'] : ELECTION_DELAYS;
-  if (electionDelay.includes('fast') && !engine.includes('vedette')) {
-    throw new RangeError('Stock Redis has no fast election. Add vedette to --engine');
-  }
-  if (durable === true && electionDelay.length > 1) {
-    throw new RangeError(
-      '--durable compares two modes with the same election delay. Choose standard or fast',
-    );
-  }
-  return electionDelay;
-}
-
 /** A repeated option adds to the list. */
-function listOf<Name>(parse: (text: string) => Name[]): (text: string, earlier?: readonly Name[]) => Name[] {
+function adding<Name>(parse: (text: string) => Name[]): (text: string, earlier?: readonly Name[]) => Name[] {
   return (text, earlier = []) => [...new Set([...earlier, ...parse(text)])];
 }
 
+function namesIn<Name extends string>(text: string, known: readonly Name[]): Name[] {
+  return [...new Set(text.split(','))].map((given) => {
+    const name = known.find((each) => each === given);
+    if (name === undefined) throw new InvalidArgumentError(`It must be one or more of ${known.join(', ')}.`);
+    return name;
+  });
+}
+
+function inOrder<Name extends string>(known: readonly Name[], text: string): Name[] {
+  return namesIn(text, known).sort((a, b) => known.indexOf(a) - known.indexOf(b));
+}
+
 function faultNames(text: string): Fault[] {
-  return text.split(',').flatMap((given) => {
-    const known = given === 'standard' ? STANDARD_FAULTS : FAULTS.find((name) => name === given);
-    if (known !== undefined) return known;
-    throw new InvalidArgumentError(`It must be standard, or one or more of ${FAULTS.join(', ')}.`);
-  });
-}
-
-function topologyNames(text: string): TopologyName[] {
-  const names = new Set(text.split(','));
-  const known = TOPOLOGIES.filter((name) => names.has(name));
-  if (known.length < names.size)
-    throw new InvalidArgumentError(`It must be one or more of ${TOPOLOGIES.join(', ')}.`);
-  return known;
-}
-
-function engineNames(text: string): EngineName[] {
-  return [...new Set(text.split(','))].map((name) => {
-    const known = ENGINE_NAMES.find((each) => each === name);
-    if (known !== undefined) return known;
-    throw new InvalidArgumentError('It must be vedette, stock or a list such as vedette,redis,valkey.');
-  });
-}
-
-function electionDelayNames(text: string): ElectionDelay[] {
-  const names = new Set(text.split(','));
-  const delays = ELECTION_DELAYS.filter((name) => names.has(name));
-  if (delays.length < names.size)
-    throw new InvalidArgumentError('It must be standard, fast or standard,fast.');
-  return delays;
+  return namesIn(text, ['standard', ...FAULTS]).flatMap((name) =>
+    name === 'standard' ? STANDARD_FAULTS : name,
+  );
 }

@@ -20,11 +20,11 @@ import type { CompareResults } from './results.js';
 import { planOf, runComparison } from './run.js';
 import type { CompareSettings, Limits } from './settings.js';
 import { Interrupted } from './trial/interruption.js';
-import { exitStatusOf } from './verdict/scorecard.js';
 
 /** The command-line settings that do not concern the trials. */
 export interface Request {
   readonly outputs: Outputs;
+  readonly isVerbose: boolean;
   readonly limits: Limits;
   /** The command line, with passwords removed. */
   readonly commandLine: string;
@@ -36,8 +36,9 @@ export async function compare(
   terminal: Terminal,
   screen: OutputPrinter,
   settings: CompareSettings,
-  { outputs, ...described }: Request,
+  request: Request,
 ): Promise<number> {
+  const { outputs, limits, commandLine } = request;
   const files = settings.engines[0].imported?.paths ?? [];
   requireWritable(platform, outputs, files);
   const plan = await planOf(platform, settings);
@@ -58,20 +59,21 @@ export async function compare(
   const progress = new Progress(terminal, platform, expectedMs);
   const run = await runComparison(platform, settings, plan, {
     onTrial: ({ fault, column }, number) =>
-      progress.begin(
-        `trial ${number}: ${nameOfColumn({ ...column, ...identityOf(column.engine) })}, ${fault}`,
-      ),
+      progress.begin(`trial ${number}: ${nameOfColumn(identityOf(column))}, ${fault}`),
     onTrialEnd: (isMade) => progress.finish(isMade),
   }).finally(() => progress.end());
   const { command, check } = run.results.settings;
   const hidden = { command: command && withoutSecrets(command), check: check && withoutSecrets(check) };
-  const results = { ...run.results, settings: { ...run.results.settings, ...described, files, ...hidden } };
+  const results = {
+    ...run.results,
+    settings: { ...run.results.settings, limits, commandLine, files, ...hidden },
+  };
   const { endedBy } = run;
   const isEmpty = triedOf(results).length === 0;
   // A CI job expects the output files even when no topology has worked.
   const hasProblem = results.columns.some(({ problem }) => problem !== undefined);
   const status =
-    isEmpty && !hasProblem && endedBy !== null ? 1 : conclude(platform, screen, results, outputs);
+    isEmpty && !hasProblem && endedBy !== null ? 1 : conclude(platform, screen, results, request);
   if (endedBy === null) return status;
   if (!(endedBy instanceof Interrupted)) throw endedBy;
   if (isEmpty) screen.error('Interrupted before the first trial was complete');
@@ -83,29 +85,28 @@ export function redraw(
   platform: Platform,
   screen: OutputPrinter,
   fromFile: string,
-  { outputs, limits }: Request,
+  request: Request,
 ): number {
   if (platform.disk.statusSync(fromFile)?.isFile !== true)
     throw new LabError('BAD_RESULTS', `There is no file ${fromFile}`);
-  requireWritable(platform, outputs, [fromFile]);
+  requireWritable(platform, request.outputs, [fromFile]);
   const results = parseResults(platform.disk.readFileSync(fromFile).toString('utf8'));
-  const settings = { ...results.settings, limits: { ...results.settings.limits, ...limits } };
-  return conclude(platform, screen, { ...results, settings }, outputs);
+  const settings = { ...results.settings, limits: { ...results.settings.limits, ...request.limits } };
+  return conclude(platform, screen, { ...results, settings }, request);
 }
 
 function conclude(
   platform: Platform,
   screen: OutputPrinter,
   results: CompareResults,
-  outputs: Outputs,
+  { outputs, isVerbose }: Request,
 ): number {
   const report = reportOf(results);
   const hasTrials = triedOf(results).length > 0;
-  if (hasTrials) for (const line of renderTerminal(report, screen.colors)) screen.line(line);
+  if (hasTrials) for (const line of renderTerminal(report, screen.colors, isVerbose)) screen.line(line);
   writeOutputs(platform, screen, outputs, report);
-  const status = exitStatusOf(results, report);
   for (const problem of new Set(results.columns.flatMap((column) => column.problem ?? [])))
     screen.error(`vedette: ${hasTrials ? problem.split('\n')[0] : problem}`);
-  if (status === 2) screen.error(`Failed: ${report.verdict}`);
-  return status;
+  if (report.exitStatus === 2) screen.error(`Failed: ${report.verdict}`);
+  return report.exitStatus;
 }

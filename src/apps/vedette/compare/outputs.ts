@@ -11,8 +11,8 @@ import { resultsFileOf } from './results-file.js';
 const OUTPUTS = {
   json: [
     'Results',
-    (_, { results, verdict, limits, cells }) =>
-      `${JSON.stringify({ ...resultsFileOf(results), scorecard: { verdict, limits, cells } }, null, 1)}\n`,
+    (_, { results, verdict, warnings, limits, exitStatus, cells }) =>
+      `${JSON.stringify({ ...resultsFileOf(results), scorecard: { verdict, warnings, limits, exitStatus, cells } }, null, 1)}\n`,
   ],
   out: ['Report', renderHtml],
   markdown: ['Markdown', (_, report) => renderMarkdown(report)],

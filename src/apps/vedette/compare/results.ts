@@ -48,8 +48,8 @@ export interface CompareResults {
   readonly columns: readonly ColumnResults[];
 }
 
-export interface ColumnResults {
-  readonly fault: Fault;
+/** What distinguishes the topologies of a run. */
+export interface ColumnIdentity {
   readonly mode: Mode;
   readonly engine: 'vedette' | 'stock';
   /** The product of a stock engine: `Redis` or `Valkey`. Absent means Redis. */
@@ -60,13 +60,23 @@ export interface ColumnResults {
   readonly durability: Durability | null;
   /** Null with Sentinel. */
   readonly electionDelay: ElectionDelay | null;
+  /** Present if no option has chosen `electionDelay`. */
+  readonly hasUsualDelay?: true;
   readonly variant?: Variant;
+  /** Whose defaults Vedette's servers have: their own, or those of Redis, for which they then stand in. Absent for other setups. */
+  readonly defaults?: 'vedette' | 'redis';
+}
+
+export interface ColumnResults extends ColumnIdentity {
+  readonly fault: Fault;
   /** The version that the servers report, for example `7.2.0`. Null when the column was skipped. */
   readonly version: string | null;
   /** Why the fault does not apply to this column; null if it applies. */
   readonly skipped: string | null;
   /** Why a trial could not be run. */
   readonly problem?: string;
+  /** The number of trials that were discarded, because their fault did not happen as intended. */
+  readonly discarded?: number;
   /** The steps that the configuration implies. */
   readonly budget: readonly BudgetStep[];
   readonly trials: readonly TrialResult[];
@@ -84,6 +94,8 @@ export interface TrialResult {
   readonly windowMs: number | null;
   /** Like `windowMs`, for the keys of other masters; null when there are none (Sentinel). */
   readonly otherKeysWindowMs: number | null;
+  /** The share of the keys written during `windowMs` whose write failed, or waited until its end. Absent with `--exec`. */
+  readonly keysAffected?: number;
   readonly writes: {
     readonly acknowledged: number;
     readonly failed: number;
@@ -119,7 +131,8 @@ export interface TrialResult {
   readonly program?: ProgramResult;
   /** Only with `--check`. */
   readonly check?: CheckResult;
-  readonly evidence: Evidence;
+  /** Absent in the results of 0.6.0 and earlier. */
+  readonly evidence?: Evidence;
 }
 
 /** The observations from which the causes of a failure are derived. They do not depend on the limits. */
@@ -132,6 +145,8 @@ export interface Evidence {
   readonly hasNoMaster: boolean;
   /** Null if the client followed the failover while the fault lasted, or resumed all its writes without one. */
   readonly stuck: Stuck | null;
+  /** Only with `--exec`: the work of a connection that was not used again in time, so that the trial cannot tell whether it follows. */
+  readonly idle?: string;
   /** Only with `--exec`: the program's usual time from one write to the next. */
   readonly intervalMs?: number;
   /** Only with `--exec`: the kinds of writes that the program sent before the fault, and never after it. */
@@ -157,7 +172,7 @@ export interface Stuck {
    * - `silent`: none of these.
    */
   readonly state: 'waiting' | 'former-master' | 'never-asked' | 'refused' | 'silent';
-  /** The command that the client waited for or stopped sending, or the code of the error that it got. */
+  /** The command that the client waited for stopped sending or sent to the former master, or the code of the error that it got. */
   readonly detail?: string;
   /** Set if the client's other commands did reach the new master. */
   readonly isPartial?: true;
@@ -167,9 +182,10 @@ export interface Stuck {
  * - `former-master`: acknowledged by the former master after the promotion;
  * - `unreplicated`: acknowledged before the promotion, and never got to the new master;
  * - `empty-restart`: the master restarted without it, or acknowledged it between its restart and the promotion;
+ * - `second-promotion`: lost in a promotion that followed the first one, or that replaced another master than the faulted one;
  * - `power`: no server had it on disk.
  */
-export type Loss = 'former-master' | 'unreplicated' | 'empty-restart' | 'power';
+export type Loss = 'former-master' | 'unreplicated' | 'empty-restart' | 'second-promotion' | 'power';
 
 export type Unchecked = 'unpaired' | 'refused' | 'evicted' | 'keyless' | 'unreadable';
 

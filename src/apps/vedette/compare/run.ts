@@ -4,6 +4,7 @@
 import { VEDETTE_VERSION } from '../../../base/config/version.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
+import { canRelay } from '../../topologies/fault-network.js';
 import { VolatileDisk } from '../../topologies/volatile-disk.js';
 import { budgetOf } from './expected-outage.js';
 import { identityOf } from './topology-statistics.js';
@@ -18,11 +19,16 @@ import {
   type Fault,
 } from './settings.js';
 import { changesOf, hasUnsyncedWrites } from './trial/configuration.js';
+import { needsNetwork } from './trial/faults.js';
 import { Interruption } from './trial/interruption.js';
-import type { OpenLoad } from './trial/load.js';
-import { runTrial } from './trial/trial.js';
+import type { OpenLoad, TrialContext } from './trial/load.js';
+import { runTrial, UnprovenFault } from './trial/trial.js';
+import { whyUnproven } from './verdict/fault-proof.js';
 import { analyse } from './verdict/trial-analysis.js';
 import { BuiltInWorkload } from './workload/built-in-workload.js';
+
+/** The attempts at one trial whose fault does not happen as intended. */
+const MAX_ATTEMPTS = 3;
 
 /** One fault in one topology. */
 export interface PlannedCell {
@@ -52,10 +58,14 @@ export async function planOf(platform: Platform, settings: CompareSettings): Pro
   const noDisk = cells.some(({ fault, column }) => needsDisk(fault, column))
     ? await whyNoDisk(platform)
     : null;
+  const noRelays = canRelay(platform) ? null : 'cutting and delaying links needs Linux';
   return cells.map(({ fault, column }) => ({
     fault,
     column,
-    skipped: whySkipped(fault, column, settings) ?? (needsDisk(fault, column) ? noDisk : null),
+    skipped:
+      whySkipped(fault, column, settings) ??
+      (needsNetwork(fault) ? noRelays : null) ??
+      (needsDisk(fault, column) ? noDisk : null),
   }));
 }
 
@@ -66,6 +76,35 @@ async function whyNoDisk(platform: Platform): Promise<string | null> {
   } catch (error) {
     if (error instanceof LabError) return error.message;
     throw error;
+  }
+}
+
+interface RunningCell extends PlannedCell {
+  readonly trials: TrialResult[];
+  version: string | null;
+  problem?: string;
+  discarded?: number;
+}
+
+/** Repeats a trial whose fault did not happen as intended, and leaves the cell without a result if it never does. @throws LabError */
+async function addTrial(
+  cell: RunningCell,
+  plan: Omit<TrialContext, 'subject'>,
+  openLoad: OpenLoad,
+): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      const { observation, version } = await runTrial(plan, openLoad);
+      cell.version = version;
+      const result = analyse(observation);
+      const doubt = whyUnproven(cell.column, observation, result);
+      if (doubt !== null) throw new UnprovenFault(doubt);
+      return void cell.trials.push(result);
+    } catch (error) {
+      if (!(error instanceof UnprovenFault)) throw error;
+      cell.discarded = (cell.discarded ?? 0) + 1;
+      if (attempt === MAX_ATTEMPTS) return void (cell.problem = error.message);
+    }
   }
 }
 
@@ -83,12 +122,9 @@ export async function runComparison(
   const startedAt = new Date(platform.clock.nowMs()).toISOString();
   const machine = processes.machineLoad?.();
   let highestLoad = machine?.loadAverage ?? 0;
-  const cells = plan.map((cell) => ({
-    ...cell,
-    trials: [] as TrialResult[],
-    version: null as string | null,
-    problem: undefined as string | undefined,
-  }));
+  const cells = plan.map((cell): RunningCell => ({ ...cell, trials: [], version: null }));
+  /** A topology that does not start, or that the program does not support, is tried once. */
+  const hopeless = new Map<Column, string>();
   const interruption = new Interruption(platform);
   let endedBy: Error | null = null;
   try {
@@ -96,22 +132,18 @@ export async function runComparison(
       for (const cell of cells.filter(({ skipped }) => skipped === null)) {
         const { fault, column } = cell;
         interruption.check();
-        const siblings = cells.filter((each) => each.column === column);
-        // A topology that does not start, or that the program does not support, is tried once.
-        const isHopeless = siblings.every(({ trials }) => trials.length === 0);
-        const known = isHopeless ? siblings.find(({ problem }) => problem !== undefined)?.problem : undefined;
-        if (known === undefined) events.onTrial?.(cell, number);
-        try {
-          if (known !== undefined) cell.problem = known;
-          else {
-            const trial = await runTrial({ platform, fault, column, settings, interruption }, openLoad);
-            cell.version = trial.version;
-            cell.trials.push(analyse(trial.observation));
-          }
-        } catch (error) {
-          if (!(error instanceof LabError)) throw error;
-          cell.problem = error.message;
-        }
+        const known = hopeless.get(column);
+        if (known === undefined) {
+          events.onTrial?.(cell, number);
+          await addTrial(cell, { platform, fault, column, settings, interruption }, openLoad).catch(
+            (error: unknown) => {
+              if (!(error instanceof LabError)) throw error;
+              cell.problem = error.message;
+              if (cells.every((each) => each.column !== column || each.version === null))
+                hopeless.set(column, error.message);
+            },
+          );
+        } else cell.problem = known;
         highestLoad = Math.max(highestLoad, processes.machineLoad?.().loadAverage ?? 0);
         events.onTrialEnd?.(known === undefined);
       }
@@ -147,11 +179,7 @@ export async function runComparison(
       ...(machine && { cores: machine.cores, load: { before: machine.loadAverage, highest: highestLoad } }),
     },
     columns: cells.map(({ column, ...cell }): ColumnResults => ({
-      mode: column.mode,
-      ...identityOf(column.engine),
-      durability: column.durability,
-      electionDelay: column.electionDelay,
-      ...(column.variant === undefined ? {} : { variant: column.variant }),
+      ...identityOf(column),
       budget: budgetOf(column, cell.fault, timeoutMsOf(settings, column.mode)),
       ...cell,
     })),

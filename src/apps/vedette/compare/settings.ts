@@ -1,28 +1,14 @@
 /** The settings of a comparison: fault, load and topologies. */
+import { DIRECTIVES } from '../../../base/config/directives/index.js';
+import { lastValue } from '../../topologies/imported/imported-logins.js';
 import type { ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
 import type { Product } from '../../topologies/stock-executables.js';
+import type { ColumnIdentity } from './results.js';
 
-export const MODES = ['sentinel', 'cluster'] as const;
-export type Mode = (typeof MODES)[number];
+export type Mode = 'sentinel' | 'cluster';
 
-export const FAULTS = [
-  'kill',
-  'pause',
-  'restart',
-  'partition-master',
-  'partition-client',
-  'split-brain',
-  'jitter',
-  'flap',
-  'replica-kill',
-  'sentinel-kill',
-  'manual',
-  'power',
-] as const;
-export type Fault = (typeof FAULTS)[number];
-
-export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
+export const FAULT_TEXTS = {
   kill: 'the master is killed, and started again after the failover',
   pause: 'the master is frozen, and resumed after the failover',
   restart: 'the master is killed, and restarts immediately',
@@ -33,18 +19,17 @@ export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
   flap: 'the master is cut off repeatedly, for less than the timeout',
   'replica-kill': 'a replica is killed',
   'sentinel-kill': 'a sentinel and the master are killed together',
-  power: 'all servers lose power, and with it their unsynced writes',
   manual: 'an operator requests a failover',
-};
+  power: 'all servers lose power, and with it their unsynced writes',
+} as const;
+export type Fault = keyof typeof FAULT_TEXTS;
+export const FAULTS = Object.keys(FAULT_TEXTS) as readonly Fault[];
+
+/** The faults in which Sentinel, Cluster and `vedette serve` differ: in the pause, in the data of a restart, and in a partition's loss. */
+export const TELLING_FAULTS: readonly Fault[] = ['kill', 'restart', 'partition-master'];
 
 /** `--fault standard`. A frozen master looks to a client like a partitioned one, and `power` may need root. */
-export const STANDARD_FAULTS: readonly Fault[] = [
-  'kill',
-  'restart',
-  'partition-master',
-  'split-brain',
-  'manual',
-];
+export const STANDARD_FAULTS: readonly Fault[] = [...TELLING_FAULTS, 'split-brain', 'manual'];
 
 /** How masters acknowledge writes: as in Redis, or when enough replicas have them too. */
 export type Durability = 'plain' | 'durable';
@@ -103,8 +88,10 @@ export interface CompareSettings {
   readonly rate: number;
   readonly clients: number;
   readonly engines: readonly NamedEngine[];
-  /** Vedette's cluster gets a column for each election delay. Redis and Valkey have only their standard delay. */
-  readonly electionDelays: readonly ElectionDelay[];
+  /** Vedette's Sentinel and Cluster have the product's defaults, instead of standing in for Redis. */
+  readonly hasShippedDefaults: boolean;
+  /** Vedette's cluster gets a column for each of these. Default: one with its {@link usualElectionDelay}. */
+  readonly electionDelays?: readonly ElectionDelay[];
   /** Compare both modes of {@link Durability}, each with Sentinel and in a cluster. */
   readonly comparesDurability: boolean;
   readonly hasEarlyColumns: boolean;
@@ -133,32 +120,38 @@ export interface NamedEngine {
 }
 
 /** One kind of topology of one engine and mode: a column of the table. */
-export interface Column {
-  readonly mode: Mode;
+export interface Column extends Omit<ColumnIdentity, 'engine' | 'product' | 'label'> {
   readonly engine: NamedEngine;
-  /** Null if the run does not compare durability modes. The column is then not durable. */
-  readonly durability: Durability | null;
-  /** Null with Sentinel. */
-  readonly electionDelay: ElectionDelay | null;
-  readonly variant?: Variant;
 }
 
-type Kind = Pick<Column, 'mode' | 'electionDelay' | 'variant'>;
+/** The election delay without `--election-delay`: that of the user's file, or else the product's default, or Redis's in a stand-in. */
+export function usualElectionDelay({ imported }: NamedEngine, isShipped: boolean): ElectionDelay {
+  const given = lastValue(imported?.serverLines ?? [], 'cluster-election-delay')?.toLowerCase();
+  const fallback = isShipped ? DIRECTIVES['cluster-election-delay'].defaultValue : 'standard';
+  return ELECTION_DELAYS.find((name) => name === given) ?? fallback;
+}
 
-function kindsOf({ name }: NamedEngine, { electionDelays, hasEarlyColumns }: CompareSettings): Kind[] {
+type Kind = Pick<Column, 'mode' | 'electionDelay' | 'hasUsualDelay' | 'variant'>;
+
+function kindsOf(engine: NamedEngine, settings: CompareSettings): Kind[] {
+  const { electionDelays, hasEarlyColumns, hasShippedDefaults, hasGuards = false } = settings;
   const sentinel = { mode: 'sentinel', electionDelay: null } as const;
   const cluster = (electionDelay: ElectionDelay) => ({ mode: 'cluster', electionDelay }) as const;
-  if (name === 'stock')
+  if (engine.name === 'stock')
     return [sentinel, cluster('standard')].flatMap((kind): Kind[] => [kind, { ...kind, variant: 'proxied' }]);
+  const usual = (isShipped: boolean): Kind => ({
+    ...cluster(usualElectionDelay(engine, isShipped)),
+    hasUsualDelay: true,
+  });
   const fast = [sentinel, cluster('fast')];
   const as = (variant: Variant, kinds: readonly Kind[]): Kind[] =>
     kinds.map((kind) => ({ ...kind, variant }));
   return [
     sentinel,
-    ...electionDelays.map(cluster),
+    ...(electionDelays?.map(cluster) ?? [usual(hasShippedDefaults || hasGuards)]),
     ...as('early', hasEarlyColumns ? fast : []),
     ...as('proxied', fast),
-    ...as('guarded', [sentinel, cluster('standard')]),
+    ...as('guarded', [sentinel, usual(true)]),
     ...as('served', [sentinel]),
   ];
 }
@@ -166,11 +159,23 @@ function kindsOf({ name }: NamedEngine, { electionDelays, hasEarlyColumns }: Com
 export function columnsOf(settings: CompareSettings): Column[] {
   const durabilities = ({ variant }: Kind): readonly Column['durability'][] =>
     settings.comparesDurability && variant !== 'served' ? ['plain', 'durable'] : [null];
+  const withDefaults = (column: Column): Column => {
+    if (column.engine.name === 'stock') return column;
+    if (settings.hasShippedDefaults) return { ...column, defaults: 'vedette' };
+    return settings.hasGuards === true || isGuarded(column) ? column : { ...column, defaults: 'redis' };
+  };
   return settings.engines.flatMap((engine) =>
     kindsOf(engine, settings)
       .filter((kind) => settings.topologies.includes(topologyOf(kind)))
-      .flatMap((kind) => durabilities(kind).map((durability) => ({ ...kind, engine, durability }))),
+      .flatMap((kind) =>
+        durabilities(kind).map((durability) => withDefaults({ ...kind, engine, durability })),
+      ),
   );
+}
+
+/** Whether the column has the data-loss guards in every run. */
+export function isGuarded(column: Pick<Column, 'durability' | 'variant'>): boolean {
+  return column.variant === 'guarded' || isDurable(column);
 }
 
 export function topologyOf({ mode, variant }: Pick<Column, 'mode' | 'variant'>): TopologyName {

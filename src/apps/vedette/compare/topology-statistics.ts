@@ -1,47 +1,26 @@
 /** The name of a column (one topology of one engine), and statistics over all its trials. Pure. */
 import { minOf, sum } from '../../../base/platform/arrays.js';
-import type { ColumnResults, CompareResults, LatencyPoint, Phase, TrialResult } from './results.js';
-import type { NamedEngine } from './settings.js';
-import { median, worst } from './statistics.js';
+import type { ColumnIdentity, ColumnResults, CompareResults, Phase, TrialResult } from './results.js';
+import type { Column } from './settings.js';
 
-export interface Spread {
-  readonly median: number;
-  readonly worst: number;
+export function identityOf({ engine: { name, product, label }, ...column }: Column): ColumnIdentity {
+  return { ...column, engine: name, product: product?.name, label };
 }
 
-export function identityOf({
-  name,
-  product,
-  label,
-}: NamedEngine): Pick<ColumnResults, 'engine' | 'product' | 'label'> {
-  return {
-    engine: name,
-    ...(product === undefined ? {} : { product: product.name }),
-    ...(label === undefined ? {} : { label }),
-  };
+/** Whether an option has given the column the fast election. */
+export function isFastByChoice({ electionDelay, hasUsualDelay, variant }: ColumnIdentity): boolean {
+  return electionDelay === 'fast' && hasUsualDelay === undefined && variant === undefined;
 }
 
-type Named = Pick<
-  ColumnResults,
-  'mode' | 'engine' | 'product' | 'label' | 'durability' | 'electionDelay' | 'variant'
->;
-
-/** `Sentinel`, `guarded Cluster`, `proxied Redis Sentinel`, `vedette serve`. No two topologies of a run have the same name. */
-export function nameOfColumn({
-  mode,
-  engine,
-  product,
-  label,
-  durability,
-  electionDelay,
-  variant,
-}: Named): string {
+/** `Vedette Sentinel`, `guarded Cluster`, `proxied Redis Sentinel`, `vedette serve`. No two topologies of a run have the same name. */
+export function nameOfColumn(column: ColumnIdentity): string {
+  const { mode, engine, product, label, durability, variant, defaults } = column;
   if (variant === 'served') return 'vedette serve';
   return [
     durability,
-    variant ?? (electionDelay === 'fast' ? 'fast' : null),
-    engine === 'stock' ? (label ?? product ?? 'Redis') : null,
-    capitalised(mode),
+    variant ?? (isFastByChoice(column) ? 'fast' : null),
+    engine === 'stock' ? (label ?? product ?? 'Redis') : defaults === 'vedette' ? 'Vedette' : null,
+    mode === 'sentinel' ? 'Sentinel' : 'Cluster',
   ]
     .filter((word) => word !== null)
     .join(' ');
@@ -52,15 +31,22 @@ export function triedOf({ columns }: Pick<CompareResults, 'columns'>): ColumnRes
   return columns.filter(({ trials }) => trials.length > 0);
 }
 
-/** Null when no trial has a value. */
-export function spreadOf(
-  column: ColumnResults,
-  valueOf: (trial: TrialResult) => number | null,
-): Spread | null {
-  const values = column.trials.map(valueOf).filter((value) => value !== null);
-  const middle = median(values);
-  const max = worst(values);
-  return middle === null || max === null ? null : { median: middle, worst: max };
+export function median(numbers: readonly number[]): number | null {
+  const sorted = numbers.toSorted((a, b) => a - b);
+  return sorted.length === 0 ? null : (sorted[(sorted.length - 1) >> 1] + sorted[sorted.length >> 1]) / 2;
+}
+
+/** Rounds to a tenth of a millisecond, because the clocks of different processes are not more precise. */
+export function rounded(ms: number): number {
+  return Math.round(ms * 10) / 10;
+}
+
+/** Adds up counts by their name, the largest first. */
+export function tally<Name extends string>(all: readonly Partial<Record<Name, number>>[]): [Name, number][] {
+  const counts = new Map<Name, number>();
+  for (const [name, count] of all.flatMap((each) => Object.entries(each) as [Name, number][]))
+    counts.set(name, (counts.get(name) ?? 0) + count);
+  return [...counts].filter(([, count]) => count > 0).sort(([, a], [, b]) => b - a);
 }
 
 /** Null if the trial never reached the phase. */
@@ -69,29 +55,9 @@ export function firstOf({ phases }: TrialResult, phase: Phase): number | null {
   return times.length === 0 ? null : minOf(times);
 }
 
-export function totalOf(column: ColumnResults, valueOf: (trial: TrialResult) => number): number {
-  return sum(column.trials.map(valueOf));
-}
-
 /** The acknowledged writes of which it is not known whether they were lost. */
 export function uncheckedIn({ program, evidence }: TrialResult): number {
-  return program?.uncheckedWrites ?? sum(Object.values(evidence.unchecked));
-}
-
-export function latencyAt(latency: readonly LatencyPoint[] | undefined, percentile: number): number | null {
-  return latency?.find((point) => point.percentile === percentile)?.ms ?? null;
-}
-
-/** All kinds of errors with their counts, the most frequent first. */
-export function errorsOf(
-  { trials }: ColumnResults,
-  errorsIn = (trial: TrialResult): TrialResult['errors'] => trial.errors,
-): (readonly [string, number])[] {
-  const counts = new Map<string, number>();
-  for (const errors of trials.map(errorsIn)) {
-    for (const [name, count] of Object.entries(errors)) counts.set(name, (counts.get(name) ?? 0) + count);
-  }
-  return [...counts].sort(([, a], [, b]) => b - a);
+  return program?.uncheckedWrites ?? sum(Object.values(evidence?.unchecked ?? {}));
 }
 
 /** `0.08 s`, `1.2 s`, with a non-breaking space. */
@@ -99,6 +65,13 @@ export function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(ms < 995 ? 2 : 1)}\u00a0s`;
 }
 
-export function capitalised(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
+export function formatShare(share: number): string {
+  return `${Math.round(100 * share)}%`;
+}
+
+/** `a, b and c` */
+export function listOf(names: readonly string[], conjunction = 'and'): string {
+  return names.length < 2
+    ? names.join('')
+    : `${names.slice(0, -1).join(', ')} ${conjunction} ${names.at(-1)}`;
 }

@@ -8,9 +8,9 @@ import type { LabState } from '../../../operations/monitoring/web/dashboard-mess
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Topology } from '../../topologies/topology.js';
-import { ClusterClient } from '../compare/workload/cluster-client.js';
-import { ProxyClient } from '../compare/workload/proxy-client.js';
-import { SentinelClient } from '../compare/workload/sentinel-client.js';
+import { ClusterClient } from '../../topologies/clients/cluster-client.js';
+import { ProxyClient } from '../../topologies/clients/proxy-client.js';
+import { SentinelClient } from '../../topologies/clients/sentinel-client.js';
 import type { Access } from '../target-flags.js';
 
 const WRITE_INTERVAL_MS = 10;

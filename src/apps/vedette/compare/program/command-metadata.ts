@@ -1,11 +1,14 @@
 /** What the commands of the user's program do, from the server's own reply to COMMAND. Pure. */
 import { elementsOf, type Reply } from '../../../../client/reply.js';
 import { toLowerAscii, toUpperAscii } from '../../../../base/resp/ascii.js';
+import type { Operation } from '../trial/operations.js';
 
 export interface CommandFact {
   /** Null for a command that is not about data. */
-  readonly kind: 'write' | 'read' | null;
+  readonly kind: Operation['kind'] | null;
+  /** The first key, or the channel of a message. */
   readonly key: string | null;
+  readonly isBlocking?: boolean;
 }
 
 /** Only the script knows whether it writes. */
@@ -25,7 +28,7 @@ const NAME_LENGTH = 32;
 const SHOWN_DIGEST_LENGTH = 8;
 
 export class CommandMetadata {
-  private readonly byName = new Map<string, { kind: CommandFact['kind']; keyPosition: number }>();
+  private readonly byName = new Map<string, Omit<CommandFact, 'key'> & { keyPosition: number }>();
 
   constructor(commands: Reply) {
     for (const command of elementsOf(commands)) {
@@ -36,11 +39,14 @@ export class CommandMetadata {
 
   of(args: readonly string[]): CommandFact {
     const name = toLowerAscii(args[0]);
+    if (/^s?publish$/.test(name)) return { kind: 'publish', key: args[1] ?? null };
     const known = this.byName.get(`${name}|${toLowerAscii(args[1] ?? '')}`) ?? this.byName.get(name);
     if (known === undefined) return { kind: null, key: null };
-    const streams = name === 'xreadgroup' ? args.findLastIndex((arg) => toLowerAscii(arg) === 'streams') : -1;
+    const streams = name.startsWith('xread')
+      ? args.findLastIndex((arg) => toLowerAscii(arg) === 'streams')
+      : -1;
     const position = streams === -1 ? known.keyPosition : streams + 1;
-    return { kind: known.kind, key: position > 0 ? (args[position] ?? null) : null };
+    return { ...known, key: position > 0 ? (args[position] ?? null) : null };
   }
 
   private add(command: Reply): void {
@@ -48,7 +54,11 @@ export class CommandMetadata {
     const [name, flags] = [String(givenName), elementsOf(givenFlags)];
     const isWrite = flags.includes('write') || SCRIPTS.test(name);
     const kind = isWrite ? 'write' : flags.includes('readonly') ? 'read' : null;
-    this.byName.set(name, { kind, keyPosition: KEY_POSITIONS.get(name) ?? Number(firstKey) });
+    this.byName.set(name, {
+      kind,
+      isBlocking: flags.includes('blocking'),
+      keyPosition: KEY_POSITIONS.get(name) ?? Number(firstKey),
+    });
   }
 }
 

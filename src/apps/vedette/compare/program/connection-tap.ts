@@ -8,7 +8,7 @@ import { argumentsOf, CommandScanner } from '../../../../proxy/framing/command-s
 import { isErrorReply, ReplyScanner, ReplyType } from '../../../../proxy/framing/reply-scanner.js';
 import { toLowerAscii } from '../../../../base/resp/ascii.js';
 import type { Tap } from '../../../topologies/fault-network.js';
-import { NO_REPLY, type Outcome, type PendingCommand } from '../trial/operations.js';
+import { NO_REPLY, type Link, type Outcome } from '../trial/operations.js';
 import {
   hasChangedNothing,
   isIdempotent,
@@ -21,11 +21,9 @@ import { RespSplitter } from './resp-splitter.js';
 import type { RecordedTraffic, Write } from './recorded-traffic.js';
 
 /** The other end of a connection. */
-export interface Endpoint {
+export interface Endpoint extends Pick<Link, 'server' | 'member'> {
   /** Null for a proxy in front of several shards. */
   readonly shard: number | null;
-  /** The server's address, in the same form as in an {@link Outcome}. */
-  readonly server: string;
 }
 
 /** A command, or a whole transaction. */
@@ -50,6 +48,7 @@ const CONFIRMATION = /^>\d+\r\n\$\d+\r\n[ps]?(un)?subscribe\r\n/;
 /** After these commands, a request may have no reply or several. The same holds after a subscription in RESP2. */
 const ENDS_PAIRING = /^(monitor|p?sync|client reply)( |$)/;
 const LOOK_UP = /^(sentinel (get-\w+-addr-by-name|masters?|primary|primaries)|cluster (slots|shards|nodes))$/;
+const ANNOUNCES_ADDRESSES = ['CLUSTER', 'INFO', 'ROLE'];
 /** These errors are part of the protocol: the client retries the command. */
 const REDIRECTIONS = ['MOVED', 'ASK', 'NOSCRIPT'];
 /** The number of arguments to parse, which is enough to find the name, the first key and the options. */
@@ -68,13 +67,19 @@ export class ConnectionTap implements Tap {
   private library = { name: '', version: '' };
   private hasPushes = false;
   private isPaired = true;
-  private isClosed = false;
+  private hasWorked = false;
+  private closedMs: number | null = null;
+  private readonly id: number;
+  private readonly openedMs: number;
 
   constructor(
     private readonly traffic: RecordedTraffic,
     private readonly facts: CommandMetadata,
     private readonly endpoint: Endpoint,
-  ) {}
+  ) {
+    this.id = traffic.connectionCount++;
+    this.openedMs = traffic.source.nowMs();
+  }
 
   fromClient(bytes: Buffer): Buffer {
     const { frames, invalid } = this.commands.feed(bytes);
@@ -82,25 +87,24 @@ export class ConnectionTap implements Tap {
   }
 
   toClient(bytes: Buffer): Buffer {
-    if (this.isClosed) return Buffer.concat([...this.held.splice(0), bytes]);
+    if (this.closedMs !== null) return Buffer.concat([...this.held.splice(0), bytes]);
     const { frames, invalid } = this.replies.feed(bytes);
-    return Buffer.concat([...frames.flatMap((frame) => this.handleReply(frame)), invalid]);
+    return Buffer.concat([...frames.flatMap((frame) => this.handleReply(this.translated(frame))), invalid]);
   }
 
   close(): void {
     this.failPending(Infinity);
     this.pending = [];
-    this.isClosed = true;
+    this.closedMs ??= this.traffic.source.nowMs();
   }
 
-  pendingCommands(): PendingCommand[] {
-    const { server } = this.endpoint;
-    return this.pending.map(({ request: { command, kind }, sentMs }) => ({
-      server,
-      command,
-      sentMs,
-      isOperation: kind !== null,
-    }));
+  get link(): Link {
+    const { id, openedMs, closedMs, hasWorked } = this;
+    const pending = this.pending.flatMap(
+      ({ request: { kind, command, key, isBlocking = false }, shard, sentMs }) =>
+        kind === null ? [] : { kind, command, keyPrefix: prefixOf(key), isBlocking, shard, sentMs },
+    );
+    return { ...this.endpoint, id, openedMs, closedMs, hasWorked, pending };
   }
 
   /** Counts the commands that were sent before this time and have no reply as failed. */
@@ -123,6 +127,7 @@ export class ConnectionTap implements Tap {
     else if (/^hello [23]$/.test(start)) this.hasPushes = start.endsWith('3');
     const request = this.requestOf(args, frame);
     const { kind, key, command, unrepeatable } = request;
+    this.hasWorked ||= kind !== null;
     if (!this.isPaired) {
       if (kind === 'write') traffic.unpairedWrites++;
       return [];
@@ -170,9 +175,21 @@ export class ConnectionTap implements Tap {
     }
     if (name === 'exec' || name === 'discard' || name === 'reset') this.queued = null;
     else queued.push(request);
-    const main = queued.find(({ kind }) => kind === 'write') ?? queued.find(({ kind }) => kind === 'read');
+    const main = queued.find(({ kind }) => kind === 'write') ?? queued.find(({ kind }) => kind !== null);
     if (name !== 'exec' || main === undefined) return { command, unrepeatable: [], kind: null, key: null };
     return { ...main, unrepeatable: queued.flatMap(({ unrepeatable }) => unrepeatable) };
+  }
+
+  /** Values are left alone, even if they contain the address of a member. */
+  private translated(reply: Buffer): Buffer {
+    const { source } = this.traffic;
+    const hasAddresses =
+      this.endpoint.server === 'sentinel' ||
+      isErrorReply(reply) ||
+      ANNOUNCES_ADDRESSES.includes(this.pending[0]?.request.command);
+    return source.translate && hasAddresses
+      ? Buffer.from(source.translate(reply.latin1Slice()), 'latin1')
+      : reply;
   }
 
   /** @returns the replies that the program gets now */
@@ -229,6 +246,7 @@ export class ConnectionTap implements Tap {
         shard,
         command,
         keyPrefix: prefixOf(key),
+        connection: this.id,
         dueMs: sentMs,
         outcome,
       });

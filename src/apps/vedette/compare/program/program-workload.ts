@@ -3,18 +3,20 @@ import { maxOf, sum } from '../../../../base/platform/arrays.js';
 import { delay } from '../../../../base/platform/delay.js';
 import type { HostAndPort } from '../../../../client/address.js';
 import { LabError } from '../../../topologies/errors.js';
-import { RELAY_HOST, type Tap } from '../../../topologies/fault-network.js';
+import { FaultNetwork } from '../../../topologies/fault-network.js';
 import { findBlockingLines } from '../../../topologies/imported/config-line-diagnosis.js';
-import { ReservedPorts } from '../../../topologies/ports/reserved-ports.js';
+import type { Member } from '../../../topologies/member.js';
 import { defaultLimitMs } from '../../../topologies/wait.js';
 import { topologyOf, type Program } from '../settings.js';
 import { MAJORITY_SIDE, HARNESS_SIDE } from '../trial/faults.js';
 import type { Load, OpenLoad, TrialContext } from '../trial/load.js';
 import type { LoadReport } from '../trial/observation.js';
-import { PROXY, writtenTo, type Operation, type PendingCommand } from '../trial/operations.js';
+import { PROXY, writtenTo, type Operation } from '../trial/operations.js';
+import type { Connections } from '../trial/recovery.js';
 import { serverName } from '../trial/trial-topology.js';
 import { CommandMetadata } from './command-metadata.js';
 import { ConnectionTap, type Endpoint } from './connection-tap.js';
+import { ForwardedPorts } from './forwarded-ports.js';
 import { checkWrites, collectMarkers } from './write-markers.js';
 import { RunningProgram } from './running-program.js';
 import { RecordedTraffic } from './recorded-traffic.js';
@@ -38,8 +40,10 @@ class ProgramLoad implements Load {
   /** A proxy is a sidecar, so it is cut off with the program. */
   readonly strandedClients = [MAJORITY_SIDE, HARNESS_SIDE];
   private readonly traffic: RecordedTraffic;
-  private readonly ports: ReservedPorts;
-  private readonly taps = new Set<ConnectionTap>();
+  private readonly network: FaultNetwork;
+  private readonly ports: ForwardedPorts;
+  /** The connections to servers and proxies. */
+  private readonly taps: ConnectionTap[] = [];
   private running: RunningProgram | null = null;
 
   constructor(
@@ -48,12 +52,15 @@ class ProgramLoad implements Load {
     private readonly startsMs: number[],
   ) {
     const { platform, subject } = context;
-    this.ports = new ReservedPorts(platform);
+    const { network } = subject.topology;
+    this.network = network ?? new FaultNetwork(platform);
+    this.ports = new ForwardedPorts(platform, this.network);
     this.traffic = new RecordedTraffic({
       shardCount: subject.masters.length,
       shardOf: (key) => subject.shardOf(key),
       nowMs: () => platform.clock.monotonicMs(),
       digestOf: (bytes) => platform.hash.sha1(bytes).toString('hex'),
+      ...(network === undefined ? { translate: (reply) => this.ports.translate(reply) } : {}),
     });
   }
 
@@ -73,10 +80,11 @@ class ProgramLoad implements Load {
     const { startsMs } = this;
     const { platform, fault, subject, interruption } = this.context;
     const { clock, timers } = platform;
-    const variables = {
-      ...subject.variables(subject.masters[0]!, await this.tapConnections()),
-      VEDETTE_FAULT: fault,
-    };
+    await this.tapConnections();
+    const given = Object.entries({ ...subject.variables(subject.masters[0]!), VEDETTE_FAULT: fault });
+    const variables = Object.fromEntries(
+      given.map(([name, value]) => [name, name.includes('PASSWORD') ? value : this.ports.translate(value)]),
+    );
     interruption.check();
     this.running = new RunningProgram(platform, this.program.command, variables, subject.topology);
     const usualMs = defaultLimitMs(platform);
@@ -110,8 +118,8 @@ class ProgramLoad implements Load {
     return counts.indexOf(maxOf(counts));
   }
 
-  pendingCommands(): readonly PendingCommand[] {
-    return [...this.taps].flatMap((tap) => tap.pendingCommands());
+  connections(): Connections {
+    return { links: this.taps.map(({ link }) => link), lookUps: this.traffic.lookUps };
   }
 
   async finish(): Promise<LoadReport> {
@@ -122,10 +130,10 @@ class ProgramLoad implements Load {
     for (const tap of this.taps) tap.failPending(platform.clock.monotonicMs() - OVERDUE_MS);
     traffic.stop();
     await running.stop();
-    subject.topology.network!.tapFor = () => null;
+    this.network.tapFor = () => null;
     const checked = checkWrites(traffic, await collectMarkers(subject.roles, traffic));
     const { exitStatus, output, endMs } = running;
-    const result = {
+    const program = {
       exitStatus,
       hasExitedEarly,
       libraries: [...traffic.libraries.values()],
@@ -134,50 +142,43 @@ class ProgramLoad implements Load {
       // A shell's message about the signal explains nothing, so the earlier output is used.
       output: exitStatus ? output : earlierOutput,
     };
-    const usesProxy = this.operations.some((each) => writtenTo(each) === PROXY);
-    return { ...checked, endMs: endMs!, program: { result, lookUps: traffic.lookUps, usesProxy } };
+    return { ...checked, endMs: endMs!, program };
   }
 
   async close(): Promise<void> {
     await this.running?.stop();
+    this.network.close();
     this.ports.release();
   }
 
-  /** Puts a tap on each port that the program may use. Resolves with the proxy address to give to the program. */
-  private async tapConnections(): Promise<HostAndPort | null> {
+  /** Puts a tap on each port that the program may use. */
+  private async tapConnections(): Promise<void> {
     const { topology, masters, roles, proxy, sentinels } = this.context.subject;
-    const network = topology.network!;
     const facts = new CommandMetadata(await masters[0]!.call('COMMAND'));
     const endpoints = new Map<number, Endpoint>();
-    for (const { port } of sentinels?.addresses ?? [])
-      endpoints.set(port, { shard: null, server: 'sentinel' });
+    const add = async (address: HostAndPort, endpoint: Endpoint, member?: Member): Promise<void> => {
+      const hasRelay = member !== undefined && topology.network !== undefined;
+      endpoints.set(hasRelay ? address.port : await this.ports.forward(address, member), endpoint);
+    };
+    // The sentinels come last among the members, and each member of `vedette serve` has a port for Sentinel clients.
+    for (const [index, address] of sentinels?.addresses.toReversed().entries() ?? [])
+      await add(address, { shard: null, server: 'sentinel' }, topology.members.at(-1 - index));
     for (const [shard, master] of masters.entries()) {
       for (const member of [master, ...(await roles.replicasOf(master))]) {
+        const [server, forClients] = [serverName(member), topology.clientAddressOf(member)];
+        await add(member.announced, { shard, server }, member);
         // A member of `vedette serve` has a proxy at its port for clients.
-        endpoints.set(topology.clientAddressOf(member).port, { shard, server: PROXY });
-        endpoints.set(member.announced.port, { shard, server: serverName(member) });
+        if (forClients.port !== member.announced.port)
+          await add(forClients, { shard, server: PROXY, member: server }, member);
       }
     }
-    network.tapFor = (port) => {
+    if (proxy !== null) await add(proxy, { shard: masters.length === 1 ? 0 : null, server: PROXY });
+    this.network.tapFor = (port) => {
       const endpoint = endpoints.get(port);
-      return endpoint === undefined ? null : this.track(new ConnectionTap(this.traffic, facts, endpoint));
-    };
-    if (proxy === null) return null;
-    const port = (await this.ports.reserve(1))[0]!;
-    endpoints.set(port, { shard: masters.length === 1 ? 0 : null, server: PROXY });
-    await network.forward(port, proxy);
-    return { host: RELAY_HOST, port };
-  }
-
-  private track(tap: ConnectionTap): Tap {
-    this.taps.add(tap);
-    return {
-      fromClient: (bytes) => tap.fromClient(bytes),
-      toClient: (bytes) => tap.toClient(bytes),
-      close: () => {
-        tap.close();
-        this.taps.delete(tap);
-      },
+      if (endpoint === undefined) return null;
+      const tap = new ConnectionTap(this.traffic, facts, endpoint);
+      if (endpoint.server !== 'sentinel') this.taps.push(tap);
+      return tap;
     };
   }
 

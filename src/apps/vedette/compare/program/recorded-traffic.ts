@@ -31,6 +31,8 @@ export interface TrafficSource {
   nowMs(): number;
   /** SHA-1, in hexadecimal digits. */
   digestOf(bytes: Buffer | string): string;
+  /** Replaces the members' addresses with those that the program must use. Absent if they are the same. */
+  translate?(reply: string): string;
 }
 
 export class RecordedTraffic {
@@ -41,6 +43,8 @@ export class RecordedTraffic {
   readonly markerKeys: readonly string[];
   /** Writes on connections whose replies cannot be told apart, such as those of a subscriber in RESP2. */
   unpairedWrites = 0;
+  /** The number of connections so far. */
+  connectionCount = 0;
   readonly lookUps: MasterLookup[] = [];
   readonly libraries = new Map<string, Library>();
   private isStopped = false;

@@ -1,9 +1,8 @@
 /** The charts of one fault, as plain data for Chart.js. Pure. */
 import type { ChartConfiguration, ChartDataset } from 'chart.js';
 import { maxOf, sum } from '../../../../base/platform/arrays.js';
-import { firstOf, nameOfColumn } from '../topology-statistics.js';
+import { firstOf, median, nameOfColumn } from '../topology-statistics.js';
 import type { ColumnResults, TrialResult } from '../results.js';
-import { median } from '../statistics.js';
 import type { Row } from './report.js';
 
 export interface ReportChart {
@@ -33,7 +32,7 @@ const SEGMENTS: readonly (readonly [label: string, color: string, spanOf: (trial
     'servers: recovery',
     '#a08fdc',
     (trial) =>
-      span(detectedMs(trial) ?? 0, trial.evidence.hasNoMaster ? trial.repairAtMs : trial.evidence.serversMs),
+      span(detectedMs(trial) ?? 0, trial.evidence?.hasNoMaster ? trial.repairAtMs : serversMsOf(trial)),
   ],
   ['client: following', '#2f81d6', (trial) => (isStuck(trial) ? null : clientSpan(trial))],
   ['client: not following', '#d1342f', (trial) => (isStuck(trial) ? clientSpan(trial) : null)],
@@ -84,19 +83,22 @@ function span(fromMs: number, toMs: number | null): Span {
 
 function detectedMs(trial: TrialResult): number | null {
   const confirmedMs = firstOf(trial, 'confirmed');
-  return confirmedMs === null ? null : Math.min(confirmedMs, trial.evidence.serversMs ?? Infinity);
+  return confirmedMs === null ? null : Math.min(confirmedMs, serversMsOf(trial) ?? Infinity);
+}
+
+/** Results without evidence have at least the time of the promotion. */
+function serversMsOf(trial: TrialResult): number | null {
+  return trial.evidence === undefined ? firstOf(trial, 'promoted') : trial.evidence.serversMs;
 }
 
 function isStuck({ evidence }: TrialResult): boolean {
-  return evidence.stuck !== null || evidence.clientMs === null;
+  return evidence?.stuck !== null || evidence.clientMs === null;
 }
 
-function clientSpan({ evidence: { serversMs, clientMs, stuck }, repairAtMs }: TrialResult): Span {
+function clientSpan(trial: TrialResult): Span {
+  const { serversMs = null, clientMs = null } = trial.evidence ?? {};
   if (serversMs === null) return null;
-  return span(
-    serversMs,
-    Math.max(serversMs + (clientMs ?? 0), stuck === null && clientMs !== null ? 0 : repairAtMs),
-  );
+  return span(serversMs, Math.max(serversMs + (clientMs ?? 0), isStuck(trial) ? trial.repairAtMs : 0));
 }
 
 function outageMs(trial: TrialResult): number {
@@ -135,17 +137,12 @@ function throughput({ fault, measured }: Row): ReportChart {
 
 /** The shortest step that has enough operations at the rate before the fault. */
 export function stepMsOf(columns: readonly ColumnResults[]): number {
-  const perMs = columns.flatMap(({ trials }) =>
-    trials.map(
-      ({ throughput: { acknowledged, fromMs, bucketMs } }) =>
-        sum(acknowledged.slice(0, -fromMs / bucketMs)) / Math.max(bucketMs, -fromMs),
-    ),
+  const all = columns.flatMap(({ trials }) => trials.map((trial) => trial.throughput));
+  const perMs = all.map(
+    ({ acknowledged, fromMs, bucketMs }) =>
+      sum(acknowledged.slice(0, -fromMs / bucketMs)) / Math.max(bucketMs, -fromMs),
   );
-  const maxMs = maxOf(
-    columns.flatMap(({ trials }) =>
-      trials.map(({ throughput }) => throughput.acknowledged.length * throughput.bucketMs),
-    ),
-  );
+  const maxMs = maxOf(all.map(({ acknowledged, bucketMs }) => acknowledged.length * bucketMs));
   const isReadable = (ms: number): boolean =>
     ms * (median(perMs) ?? 0) >= MIN_OPERATIONS_PER_STEP && ms * MAX_STEPS >= maxMs;
   return STEPS_MS.find(isReadable) ?? maxOf(STEPS_MS);
@@ -154,19 +151,15 @@ export function stepMsOf(columns: readonly ColumnResults[]): number {
 /** The median rate in each whole step that at least half of the trials have, at the middle of the step, in seconds. */
 export function ratesOf(trials: readonly TrialResult[], stepMs: number): { x: number; y: number }[] {
   const byStep = new Map<number, number[]>();
-  for (const {
-    throughput: { acknowledged, fromMs, bucketMs },
-  } of trials) {
+  for (const { throughput } of trials) {
+    const { acknowledged, fromMs, bucketMs } = throughput;
     const size = stepMs / bucketMs;
     for (let atMs = -BEFORE_FAULT_MS; ; atMs += stepMs) {
       const first = (atMs - fromMs) / bucketMs;
       // The trial has ended within its last bucket.
       if (first + size >= acknowledged.length) break;
       if (first >= 0)
-        byStep.set(atMs, [
-          ...(byStep.get(atMs) ?? []),
-          (sum(acknowledged.slice(first, first + size)) * 1000) / stepMs,
-        ]);
+        byStep.getOrInsert(atMs, []).push((sum(acknowledged.slice(first, first + size)) * 1000) / stepMs);
     }
   }
   return [...byStep]

@@ -40,9 +40,9 @@ export function renderHtml({ disk }: Pick<Platform, 'disk'>, report: Report): st
 <p class="lead">${escape(verdict)}</p>
 ${warnings.map((warning) => `<p class="warning">${escape(warning)}</p>`).join('\n')}
 ${scorecardHtml(report)}
+${notes.length === 0 ? '' : remarksHtml(notes)}
 <p class="quiet">${escape(caption)}</p>
-${causes.length === 0 ? '' : `<h2>Why it fails, and what to change</h2>\n${causes.map(causeHtml).join('\n')}`}
-${notes.length === 0 ? '' : `<h2>Notes</h2>\n${remarksHtml(notes)}`}
+${causes.length === 0 ? '' : `<h2>What went wrong, and what to change</h2>\n${causes.map(causeHtml).join('\n')}`}
 <h2>Each fault</h2>
 ${measured.map(({ row, charts }) => faultHtml(row, charts)).join('\n')}
 <h2>How it was measured</h2>
@@ -64,7 +64,7 @@ function scorecardHtml({ topologies, rows }: Report): string {
     ({ fault, description, cells }) =>
       `<tr><th scope="row"><b>${escape(fault)}</b> <span class="quiet">${escape(description)}</span></th>${cells.map(cellHtml).join('')}</tr>`,
   );
-  return `<table class="scorecard" style="--columns: ${Math.min(topologies.length, 5)}">
+  return `<table class="scorecard" style="--columns: ${Math.min(topologies.length, 3)}">
 <thead><tr><td></td>${topologies.map((name) => `<th scope="col">${escape(name)}</th>`).join('')}</tr></thead>
 <tbody>
 ${body.join('\n')}
@@ -107,12 +107,12 @@ function faultHtml({ fault, description, measured }: Row, charts: readonly Repor
 ${figures.join('\n')}
 <details><summary>All figures</summary>
 <p class="quiet">${TABLE_CAPTION}</p>
-<div class="wide"><table class="figures">
+<table class="figures" style="--columns: ${Math.min(headings.length, 3)}">
 <thead><tr><td></td>${headings.map((name) => `<th scope="col">${escape(name)}</th>`).join('')}</tr></thead>
 <tbody>
 ${body.join('\n')}
 </tbody>
-</table></div>
+</table>
 </details>`;
 }
 

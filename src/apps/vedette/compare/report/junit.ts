@@ -1,5 +1,5 @@
 /** Renders a report as JUnit XML: a suite for each topology, and a test case for each fault. Pure. */
-import { CAUSES } from '../verdict/failure-causes.js';
+import { CAUSES } from '../verdict/judgment.js';
 import type { Cell } from '../verdict/scorecard.js';
 import { escape } from './markup-escaping.js';
 import type { Report } from './report.js';
@@ -44,6 +44,7 @@ function outcomeOf({ status, summary, findings, notes }: Cell): string {
   const text = escape([...details, ...notes].join('\n'));
   switch (status) {
     case 'pass':
+    case 'measured':
       return `<system-out>${`The longest pause was ${summary}.\n${text}`.trimEnd()}</system-out>`;
     case 'fail':
       return `<failure type="${findings[0].cause}" message="${escape(CAUSES[findings[0].cause][1])}">${text}</failure>`;

@@ -1,7 +1,7 @@
 /** Renders a report as Markdown, for the summary of a CI job. Pure. */
 import { STATUS_LABELS, type Remark, type Report } from './report.js';
 
-const ICONS = { pass: '✅', fail: '❌', skipped: '➖', unmeasured: '⚠️' } as const;
+const ICONS = { pass: '✅ ', fail: '❌ ', measured: '', skipped: '➖ ', unmeasured: '⚠️ ' } as const;
 
 export function renderMarkdown(report: Report): string {
   const { title, verdict, warnings, topologies, rows, caption, causes, notes, setup } = report;
@@ -14,16 +14,17 @@ export function renderMarkdown(report: Report): string {
         `\`${fault}\`: ${description}`,
         ...cells.map(
           ({ status, summary }) =>
-            `${ICONS[status]} ${STATUS_LABELS[status]}${summary === '' ? '' : `: ${summary}`}`,
+            ICONS[status] + [STATUS_LABELS[status], summary].filter((part) => part !== '').join(': '),
         ),
       ]),
     ),
   ];
   const blocks = [
     `# ${title}`,
-    `**${escape(verdict)}**`,
+    ...verdict.split('\n').flatMap((text) => (text === '' ? [] : `**${escape(text)}**`)),
     ...warnings.map((warning) => `> ${escape(warning)}`),
     table.join('\n'),
+    ...(notes.length === 0 ? [] : [listOf(notes)]),
     caption,
     ...causes.flatMap(({ title: heading, occurrences, remedies, output }) => [
       `## ${heading}`,
@@ -33,7 +34,6 @@ export function renderMarkdown(report: Report): string {
         ? []
         : ['What to change:', remedies.map((remedy) => `- ${remedy}`).join('\n')]),
     ]),
-    ...(notes.length === 0 ? [] : ['## Notes', listOf(notes)]),
     '## How it was measured',
     ...setup.flatMap(({ label, lines, isCode }) => [
       `**${label}**`,

@@ -29,7 +29,7 @@ li { margin: .25rem 0; overflow-wrap: anywhere; }
 code, pre { font: .88em/1.45 ui-monospace, monospace; }
 pre { background: var(--card); padding: .5rem .75rem; margin: .25rem 0; border-radius: 4px; white-space: pre-wrap; overflow-wrap: anywhere; }
 .warning { background: var(--warning-fill); padding: .5rem .75rem; border-radius: 4px; }
-.remarks li { white-space: pre-line; }
+.lead, .remarks li { white-space: pre-line; }
 .remedies { background: var(--card); border-left: 4px solid var(--good); padding: .5rem .75rem; margin-top: .5rem; }
 table { width: 100%; font-variant-numeric: tabular-nums; }
 .scorecard { border-spacing: 3px; table-layout: fixed; }
@@ -44,9 +44,8 @@ table { width: 100%; font-variant-numeric: tabular-nums; }
 figure { margin: 0 0 .75rem; }
 .chart { height: var(--height); }
 summary { cursor: pointer; color: var(--quiet); }
-.wide { overflow-x: auto; }
 .figures { border-collapse: collapse; }
-.figures th, .figures td { padding: .2rem .6rem; border-bottom: 1px solid var(--line); text-align: right; vertical-align: top; white-space: pre; }
+.figures th, .figures td { padding: .2rem .6rem; overflow-wrap: anywhere; border-bottom: 1px solid var(--line); text-align: right; vertical-align: top; white-space: pre-line; }
 .figures tbody th { text-align: left; font-weight: 400; padding-left: 0; }
 dl { display: grid; grid-template-columns: 7rem minmax(0, 1fr); gap: .5rem 1rem; }
 dt { font-weight: 600; }
@@ -56,12 +55,14 @@ dd, dd p { margin: 0; overflow-wrap: anywhere; }
   h1 { font-size: 1.5rem; }
   .lead { font-size: 1.05rem; }
   table { font-size: .78rem; }
-  .scorecard, .scorecard thead, .scorecard tbody { display: block; }
-  .scorecard thead { position: sticky; top: 0; background: var(--paper); }
-  .scorecard tr { display: grid; grid-template-columns: repeat(var(--columns), minmax(0, 1fr)); gap: 3px; }
-  .scorecard thead th { align-self: end; line-height: 1.2; padding: .25rem 0; }
-  .scorecard thead td { display: none; }
-  .scorecard tbody th { grid-column: 1 / -1; margin-top: .5rem; }
+  table, thead, tbody { display: block; }
+  thead { position: sticky; top: 0; background: var(--paper); }
+  tr { display: grid; grid-template-columns: repeat(var(--columns), minmax(0, 1fr)); gap: 3px; }
+  thead th { align-self: end; line-height: 1.2; padding: .25rem 0; }
+  thead td { display: none; }
+  tbody th { grid-column: 1 / -1; margin-top: .5rem; }
+  .figures th, .figures td { white-space: pre-line; overflow-wrap: anywhere; padding: .1rem 0; }
+  .figures tbody th { border: 0; color: var(--quiet); }
   .scorecard th b { display: inline; font-size: .9rem; }
   .scorecard .quiet { font-size: inherit; }
   .chart { height: calc(var(--height) + 2.5rem); }

@@ -1,13 +1,14 @@
 /** The content of a report. The terminal, HTML, Markdown and JUnit only arrange it. Pure. */
 import { counted } from '../../../../base/text/format.js';
-import { formatSeconds, nameOfColumn, triedOf } from '../topology-statistics.js';
+import { formatSeconds, listOf, nameOfColumn, triedOf } from '../topology-statistics.js';
 import type { ColumnResults, CompareResults } from '../results.js';
-import { FAULT_TEXTS, type Fault, type Limits } from '../settings.js';
-import { CAUSES, type Cause } from '../verdict/failure-causes.js';
-import { listOf, scorecardOf, type Cell, type Scorecard } from '../verdict/scorecard.js';
+import { FAULT_TEXTS, isGuarded, type Fault, type Limits } from '../settings.js';
+import { CAUSES, type Cause } from '../verdict/judgment.js';
+import { scorecardOf, type Cell, type Scorecard } from '../verdict/scorecard.js';
 
 export interface Report extends Scorecard {
   readonly title: string;
+  readonly topologies: readonly string[];
   readonly rows: readonly Row[];
   /** The sentence below the scorecard. */
   readonly caption: string;
@@ -49,6 +50,7 @@ export interface Remark {
 export const STATUS_LABELS: Readonly<Record<Cell['status'], string>> = {
   pass: 'pass',
   fail: 'FAIL',
+  measured: '',
   skipped: 'skipped',
   unmeasured: 'no result',
 };
@@ -59,18 +61,20 @@ const NOT_OBSERVED =
 
 export function reportOf(results: CompareResults): Report {
   const scorecard = scorecardOf(results);
-  const { cells, faults, topologies } = scorecard;
-  const { command } = results.settings;
+  const { cells, isTest, limits } = scorecard;
+  const { command, faults } = results.settings;
+  const topologies = [...new Set(cells.map(({ topology }) => topology))];
   return {
     ...scorecard,
     title: command === undefined ? 'Failover scorecard' : 'Does your service survive a failover?',
+    topologies,
     rows: faults.map((fault) => ({
       fault,
       description: describeFault(fault, command !== undefined),
       cells: topologies.map((name) => cells.find((cell) => cell.fault === fault && cell.topology === name)!),
       measured: triedOf(results).filter((column) => column.fault === fault),
     })),
-    caption: `A cell that passes shows its longest pause. ${describeLimits(scorecard.limits, results.settings.limits)}`,
+    caption: isTest ? describeLimits(limits, results.settings.limits) : describeFigures(results),
     causes: causesOf(cells),
     notes: remarksOf(cells.flatMap((cell) => cell.notes.map((text) => ({ cell, text })))),
     setup: setupOf(results),
@@ -88,18 +92,29 @@ function describeFault(fault: Fault, hasProgram: boolean): string {
 }
 
 function describeLimits({ maxPause, maxLost, maxRepeated, maxFailed }: Limits, given: Limits = {}): string {
-  const limit = (text: string, name: keyof Limits): string =>
-    `${text}${given[name] === undefined ? ' (default)' : ''}`;
-  const parts = [
-    limit(`a pause of ${formatSeconds(maxPause!)}`, 'maxPause'),
-    limit(counted(maxLost!, 'lost write'), 'maxLost'),
-    limit(counted(maxRepeated!, 'repeated write'), 'maxRepeated'),
-    limit(
-      maxFailed === undefined ? 'any number of failed operations' : counted(maxFailed, 'failed operation'),
-      'maxFailed',
-    ),
-  ];
-  return `The limits for each trial are ${listOf(parts)}. A client that is stuck or exits always fails.`;
+  const parts = Object.entries({
+    maxPause: maxPause !== undefined && `a pause of ${formatSeconds(maxPause)}`,
+    maxLost: maxLost !== undefined && counted(maxLost, 'lost write'),
+    maxRepeated: maxRepeated !== undefined && counted(maxRepeated, 'repeated write'),
+    maxFailed: maxFailed !== undefined && counted(maxFailed, 'failed operation'),
+  }).flatMap(([name, text]) => (text === false ? [] : name in given ? text : `${text} (default)`));
+  const limits = parts.length === 0 ? '' : ` The limits for each trial are ${listOf(parts)}.`;
+  return `A cell that passes shows its longest pause.${limits} A client that is stuck or exits always fails.`;
+}
+
+function describeFigures({
+  settings: { trials, rate, downAfterMs, nodeTimeoutMs = downAfterMs },
+  columns,
+}: CompareResults): string {
+  const share = columns.some((column) => column.trials[0]?.keysAffected !== undefined)
+    ? ' the share of keys that it affects,'
+    : '';
+  const timeouts = [...new Set([downAfterMs, nodeTimeoutMs])].map(formatSeconds).join(' and ');
+  const hasStock = columns.some(({ engine }) => engine === 'stock');
+  return (
+    `The longest pause,${share} and the acknowledged writes lost in ${counted(trials, 'trial')} at ${rate} operations per second. ` +
+    `Sentinel and Cluster time out after ${timeouts}.${hasStock ? '' : ' To add an installed Redis or Valkey: --engine\u00a0vedette,stock.'}`
+  );
 }
 
 function causesOf(cells: readonly Cell[]): CauseSection[] {
@@ -138,28 +153,18 @@ function causesOf(cells: readonly Cell[]): CauseSection[] {
 
 /** Cells with the same text share a remark. */
 function remarksOf(all: readonly { readonly cell: Cell; readonly text: string }[]): Remark[] {
-  return [...new Set(all.map(({ text }) => text))].map((text) => {
-    const cells = all.filter((each) => each.text === text).map(({ cell }) => cell);
-    const locations = [...new Set(cells.map(({ topology }) => topology))].map((name) => {
-      const faults = cells.filter(({ topology }) => topology === name).map(({ fault }) => fault);
-      return `${name}, ${faults.join(', ')}`;
-    });
+  return [...Map.groupBy(all, ({ text }) => text)].map(([text, same]) => {
+    const byTopology = Map.groupBy(same, ({ cell }) => cell.topology);
+    const byFaults = Map.groupBy(byTopology, ([, own]) => own.map(({ cell }) => cell.fault).join(', '));
+    const locations = [...byFaults].map(([faults, own]) => `${listOf(own.map(([name]) => name))}, ${faults}`);
     return { where: locations.join('; '), text };
   });
 }
 
 function setupOf(results: CompareResults): Report['setup'] {
   const { settings, environment, startedAt } = results;
-  const {
-    command,
-    commandLine,
-    check,
-    files = [],
-    changes = [],
-    downAfterMs,
-    nodeTimeoutMs = downAfterMs,
-    holdMs,
-  } = settings;
+  const { command, commandLine, check, files = [], changes = [], holdMs } = settings;
+  const { downAfterMs, nodeTimeoutMs = downAfterMs } = settings;
   const { cores, load } = environment;
   const libraries = results.columns.flatMap(({ trials }) =>
     trials.flatMap(({ program }) => program?.libraries ?? []),
@@ -170,22 +175,17 @@ function setupOf(results: CompareResults): Report['setup'] {
       : NOT_OBSERVED,
     ...new Set(libraries.map(({ name, version }) => `Its library: ${`${name} ${version}`.trimEnd()}.`)),
   ];
-  const trials = [
-    `${counted(settings.trials, 'trial')} for each cell, each with new processes${settings.tls ? ' and TLS' : ''}.`,
-    `down-after-milliseconds is ${downAfterMs}, and cluster-node-timeout ${nodeTimeoutMs}.`,
-    ...(holdMs === undefined
-      ? []
-      : [
-          `After a failover, a fault lasts until the program follows, at most ${formatSeconds(holdMs)} (--hold).`,
-        ]),
-  ];
+  const trials =
+    `${counted(settings.trials, 'trial')} for each cell, each with new processes${settings.tls ? ' and TLS' : ''}. ` +
+    `down-after-milliseconds is ${downAfterMs}, and cluster-node-timeout ${nodeTimeoutMs}.` +
+    (holdMs === undefined
+      ? ''
+      : ` Each connection has ${formatSeconds(holdMs)} to follow a failover (--hold).`);
   const machine = [
     environment.operatingSystem,
-    ...(cores === undefined ? [] : [counted(cores, 'core')]),
-    ...(load === undefined
-      ? []
-      : [`load ${load.before.toFixed(1)} before the run and up to ${load.highest.toFixed(1)} during it`]),
-  ];
+    cores && counted(cores, 'core'),
+    load && `load ${load.before.toFixed(1)} before the run and up to ${load.highest.toFixed(1)} during it`,
+  ].filter((part) => part !== undefined);
   const topologies = new Map(
     triedOf(results).map((column) => [nameOfColumn(column), describeTopology(column, results)]),
   );
@@ -199,12 +199,10 @@ function setupOf(results: CompareResults): Report['setup'] {
     code('Check', check),
     { label: 'Client', lines: client },
     { label: 'Topologies', lines: [...topologies].map(([name, text]) => `${name}: ${text}.`) },
-    { label: 'Trials', lines: [trials.join(' ')] },
+    { label: 'Trials', lines: [trials] },
     {
       label: 'Files',
-      lines: [
-        files.length === 0 ? 'None: Sentinel and Cluster servers have no persistence.' : files.join(', '),
-      ],
+      lines: [files.join(', ') || 'None: Sentinel and Cluster servers have no persistence.'],
     },
     { label: 'Changes', lines: changes },
     { label: 'Machine', lines: [`${machine.join(', ')}. Vedette ${environment.vedette}, ${startedAt}.`] },
@@ -212,15 +210,14 @@ function setupOf(results: CompareResults): Report['setup'] {
 }
 
 function describeTopology(column: ColumnResults, { settings }: CompareResults): string {
-  const { engine, product = 'Redis', version, variant, durability, electionDelay } = column;
+  const { engine, product = 'Redis', version, variant, durability, electionDelay, defaults } = column;
   if (variant === 'served') return 'three durable members that keep their data on disk, and a sidecar proxy';
   const proxy = variant === 'proxied' ? ['behind a proxy'] : [];
   if (engine === 'stock') return [`${product} ${version}`, ...proxy].join(', ');
-  const isGuarded = variant === 'guarded' || durability === 'durable' || settings.guards === true;
+  const guards = isGuarded(column) || settings.guards === true ? ' with their data-loss guards' : '';
+  const kinds = { vedette: ' with their shipped defaults', redis: ` as a stand-in for Redis ${version}` };
   return [
-    isGuarded
-      ? "Vedette's servers with their data-loss guards"
-      : `Vedette's servers as a stand-in for Redis ${version}`,
+    `Vedette's servers${defaults === undefined ? guards : kinds[defaults]}`,
     ...(durability === 'durable' ? ['in durable mode'] : []),
     ...(variant === 'early' || variant === 'proxied' ? ['with down-when-refused'] : []),
     ...(electionDelay === 'fast' ? ['with cluster-election-delay fast'] : []),

@@ -1,25 +1,12 @@
 /** The table of figures for one fault, with a column for each topology. Pure. */
-import { totalOf as totalOfBudget } from '../expected-outage.js';
-import {
-  errorsOf,
-  firstOf,
-  latencyAt,
-  nameOfColumn,
-  spreadOf,
-  totalOf,
-  uncheckedIn,
-  type Spread,
-} from '../topology-statistics.js';
-import { PHASES, type ColumnResults, type Phase } from '../results.js';
-
-interface TableRow {
-  readonly label: string;
-  readonly cells: readonly string[];
-}
+import { maxOf, sum } from '../../../../base/platform/arrays.js';
+import { totalOf } from '../expected-outage.js';
+import { firstOf, median, nameOfColumn, tally, uncheckedIn } from '../topology-statistics.js';
+import { PHASES, type ColumnResults, type LatencyPoint, type Phase, type TrialResult } from '../results.js';
 
 export interface Table {
   readonly headings: readonly string[];
-  readonly rows: readonly TableRow[];
+  readonly rows: readonly { readonly label: string; readonly cells: readonly string[] }[];
 }
 
 export const TABLE_CAPTION =
@@ -40,84 +27,74 @@ const PHASE_LABELS: Readonly<Record<Phase, string>> = {
   rejoined: 'old master back',
 };
 
+/** Null or undefined if the trial does not have the figure. */
+type Figure = (trial: TrialResult) => number | null | undefined;
+
 /** Rows without any value are left out. @param columns those with trials */
 export function tableOf(columns: readonly ColumnResults[]): Table {
   const hasProgram = columns.some(({ trials }) => trials[0].program !== undefined);
-  const row = (label: string, cell: (column: ColumnResults) => string | null): TableRow | null => {
-    const cells = columns.map(cell);
-    return cells.every((each) => each === null) ? null : { label, cells: cells.map((each) => each ?? '–') };
+  const row = (label: string, cellOf: (column: ColumnResults) => string): Table['rows'] => {
+    const cells = columns.map(cellOf);
+    return cells.some((each) => each !== '') ? [{ label, cells: cells.map((each) => each || '–') }] : [];
   };
-  const spread = (label: string, valueOf: Parameters<typeof spreadOf>[1]): TableRow | null =>
-    row(label, (column) => formatSpread(spreadOf(column, valueOf), column.trials.length));
-  const total = (label: string, valueOf: Parameters<typeof totalOf>[1]): TableRow | null =>
-    row(label, (column) => String(totalOf(column, valueOf)));
-  const unlessZero = (label: string, valueOf: Parameters<typeof totalOf>[1]): TableRow | null =>
-    columns.some((column) => totalOf(column, valueOf) > 0) ? total(label, valueOf) : null;
+  const summarized = (format: (values: number[]) => string) => (label: string, figure: Figure) =>
+    row(label, ({ trials }) => {
+      const values = trials.flatMap((trial) => figure(trial) ?? []);
+      return values.length === 0 ? '' : format(values);
+    });
+  const spread = summarized(
+    (values) => formatMs(median(values)!) + (values.length > 1 ? ` (${formatMs(maxOf(values))})` : ''),
+  );
+  const total = summarized((values) => String(sum(values)));
   const rows = [
     spread('writes unavailable', ({ windowMs }) => windowMs),
-    hasProgram ? null : row('… expected', describeBudget),
+    hasProgram ? [] : row('… expected', describeBudget),
     spread('… on other shards', ({ otherKeysWindowMs }) => otherKeysWindowMs),
-    spread("the servers' time", ({ evidence }) => evidence.serversMs),
-    spread("the client's time", ({ evidence }) => evidence.clientMs),
-    unlessZero('never recovered', ({ windowMs }) => Number(windowMs === null)),
+    spread("the servers' time", ({ evidence }) => evidence?.serversMs),
+    spread("the client's time", ({ evidence }) => evidence?.clientMs),
+    total('never recovered', ({ windowMs }) => (windowMs === null ? 1 : null)),
     ...PHASES.map((phase) => spread(PHASE_LABELS[phase], (trial) => firstOf(trial, phase))),
     total('acknowledged writes', ({ writes }) => writes.acknowledged),
     total('… lost', ({ writes }) => writes.lost),
-    total('… by the old master', ({ writes, evidence }) =>
-      Math.max(writes.onOldMaster, evidence.lost['former-master'] ?? 0),
-    ),
-    unlessZero('… not checked', uncheckedIn),
-    total('ran twice', ({ writes }) => writes.twice ?? 0),
-    hasProgram ? null : total('stale reads', ({ reads }) => reads.stale),
+    total('… by the old master', ({ writes }) => writes.onOldMaster),
+    total('… not checked', (trial) => uncheckedIn(trial) || null),
+    total('ran twice', ({ writes }) => writes.twice),
+    hasProgram ? [] : total('stale reads', ({ reads }) => reads.stale),
     total('failed operations', ({ writes, reads }) => writes.failed + reads.failed),
-    ...(hasProgram
-      ? [row('error replies', describeErrorReplies), row('exit status', describeExits)]
-      : [row('kinds of errors', describeErrors)]),
+    row(hasProgram ? 'error replies' : 'errors', describeErrors),
+    hasProgram ? row('exit status', describeExits) : [],
     total('promotions', ({ promotions }) => promotions),
     total('failover attempts', ({ attempts }) => attempts),
     spread('latency p50', ({ latency }) => latencyAt(latency, 50)),
     spread('latency p99', ({ latency }) => latencyAt(latency, 99)),
-    row(
+    summarized((values) => median(values)!.toFixed(0))(
       'writes/s, no fault',
-      (column) =>
-        spreadOf(column, ({ beforeFault }) => beforeFault?.writesPerSecond ?? null)?.median.toFixed(0) ??
-        null,
+      (trial) => trial.beforeFault?.writesPerSecond,
     ),
     spread('p50, no fault', ({ beforeFault }) => latencyAt(beforeFault?.latency, 50)),
     spread('p99, no fault', ({ beforeFault }) => latencyAt(beforeFault?.latency, 99)),
     spread('measuring stall', ({ stallMs }) => stallMs),
   ];
-  return { headings: columns.map(nameOfColumn), rows: rows.filter((each) => each !== null) };
+  return { headings: columns.map(nameOfColumn), rows: rows.flat() };
 }
 
-function describeBudget({ budget }: ColumnResults): string | null {
-  const { fromMs, toMs } = totalOfBudget(budget);
-  return budget.length === 0 ? null : `${fromMs} to ${toMs}`;
+function latencyAt(latency: readonly LatencyPoint[] | undefined, percentile: number): number | undefined {
+  return latency?.find((point) => point.percentile === percentile)?.ms;
 }
 
-/** `median (worst)`, in whole milliseconds from 10 ms on. */
-function formatSpread(spread: Spread | null, trials: number): string | null {
-  if (spread === null) return null;
-  return trials === 1 ? formatMs(spread.median) : `${formatMs(spread.median)} (${formatMs(spread.worst)})`;
+function describeBudget({ budget }: ColumnResults): string {
+  const { fromMs, toMs } = totalOf(budget);
+  return budget.length === 0 ? '' : `${fromMs} to ${toMs}`;
 }
 
+/** In whole milliseconds from 10 ms on. */
 function formatMs(ms: number): string {
   return Math.abs(ms) < 9.95 ? ms.toFixed(1) : ms.toFixed(0);
 }
 
-function describeErrors(column: ColumnResults): string | null {
-  const errors = errorsOf(column);
-  return errors.length === 0
-    ? null
-    : errors
-        .map(([name]) => name)
-        .slice(0, 3)
-        .join('\n');
-}
-
-function describeErrorReplies(column: ColumnResults): string {
-  const errors = errorsOf(column, ({ program }) => program?.errorReplies ?? {});
-  return errors.map(([name, count]) => `${count}\u00a0${name}`).join('\n') || '0';
+function describeErrors({ trials }: ColumnResults): string {
+  const errors = tally(trials.map(({ program, errors }) => program?.errorReplies ?? errors));
+  return errors.map(([name, count]) => `${count} ${name}`).join('\n');
 }
 
 /** `stopped`: the program ran until the end of the trial. */

@@ -9,7 +9,7 @@ import {
 import { memberConfiguration } from '../../../topologies/serve/member-configuration.js';
 import { identityOf, nameOfColumn } from '../topology-statistics.js';
 import { MARKER_PREFIX } from '../program/recorded-traffic.js';
-import { columnsOf, type Column, type CompareSettings } from '../settings.js';
+import { columnsOf, usualElectionDelay, type Column, type CompareSettings } from '../settings.js';
 
 /** Null if the user gave no configuration files. */
 export function configurationOf(
@@ -30,6 +30,21 @@ function allowingMarkers(lines: readonly LineArgs[]): LineArgs[] {
   return lines
     .filter(([name, command]) => name !== 'rename-command' || !/^setbit$/i.test(command))
     .map((args) => (args[0] === 'user' ? [...args, `(+setbit ~${MARKER_PREFIX}*)`] : args));
+}
+
+/** Undefined leaves the decision to the product's default. */
+export function hasGuards(
+  { variant, defaults }: Column,
+  settings: Pick<CompareSettings, 'hasGuards'>,
+): boolean | undefined {
+  if (variant === 'guarded' || settings.hasGuards === true) return true;
+  return defaults === 'vedette' ? undefined : false;
+}
+
+/** A line only where the column differs from the product's default, or from the user's file. */
+export function electionDelayLines({ engine, electionDelay }: Column): string[] {
+  const isUsual = engine.name === 'stock' || [null, usualElectionDelay(engine, true)].includes(electionDelay);
+  return isUsual ? [] : [`cluster-election-delay ${electionDelay}`];
 }
 
 /** Whether an acknowledged write can be in a file that is not synced yet. Snapshots are synced before they count. */
@@ -62,7 +77,7 @@ export function changesOf(settings: CompareSettings): string[] {
     ...changes.filter(([applies]) => applies).map(([, text]) => text),
     ...columns.flatMap((column) => {
       const columnChanges = columnChangesOf(column, settings, column.engine.imported ?? imported);
-      const name = nameOfColumn({ ...column, ...identityOf(column.engine) });
+      const name = nameOfColumn(identityOf(column));
       return columnChanges.length === 0 ? [] : [`${name}: ${columnChanges.join('; ')}.`];
     }),
   ];
@@ -74,7 +89,7 @@ function columnChangesOf(
   settings: CompareSettings,
   imported: ImportedConfiguration,
 ): string[] {
-  const { variant, mode, durability, electionDelay, engine } = column;
+  const { variant, mode, durability, engine } = column;
   if (engine.name === 'stock') return [];
   if (variant === 'served') {
     const { managed } = memberConfiguration(imported);
@@ -87,14 +102,14 @@ function columnChangesOf(
   }
   const hasOwnGuards = variant !== 'guarded' && lastValue(imported.serverLines, GUARDS) !== undefined;
   const given = guardSetting(
-    { hasGuards: variant === 'guarded' || settings.hasGuards === true, isDurable: durability === 'durable' },
+    { hasGuards: hasGuards(column, settings), isDurable: durability === 'durable' },
     'vedette',
     textOfLines(imported.serverLines),
   );
   return [
     ...(hasOwnGuards ? [] : linesWith(given)),
     ...(durability === 'durable' ? ['min-replicas-to-acknowledge 1'] : []),
-    ...(electionDelay === 'fast' ? ['cluster-election-delay fast'] : []),
+    ...electionDelayLines(column),
     ...(variant === 'early' || variant === 'proxied'
       ? [`${mode === 'cluster' ? 'cluster-' : ''}down-when-refused yes`]
       : []),

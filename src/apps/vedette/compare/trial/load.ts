@@ -4,7 +4,8 @@ import type { Platform } from '../../../../base/platform/platform.js';
 import type { Column, CompareSettings, Fault } from '../settings.js';
 import type { Interruption } from './interruption.js';
 import type { LoadReport } from './observation.js';
-import type { Operation, PendingCommand } from './operations.js';
+import type { Operation } from './operations.js';
+import type { Connections } from './recovery.js';
 import type { TrialTopology } from './trial-topology.js';
 
 export interface Load {
@@ -22,7 +23,8 @@ export interface Load {
   start(): Promise<void>;
   /** The shard whose master gets the fault. @throws LabError NOT_READY if the clients have ended */
   chooseShard(): number;
-  pendingCommands(): readonly PendingCommand[];
+  /** Absent if the connections are not observed. */
+  connections?(): Connections;
   /** Stops the clients, and checks their writes against the data. */
   finish(): Promise<LoadReport>;
   /** Called after a failure too. */

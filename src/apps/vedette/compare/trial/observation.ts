@@ -2,21 +2,25 @@
 import type { Step } from '../../../../operations/monitoring/history/failovers.js';
 import type { CheckResult, Evidence, ProgramResult } from '../results.js';
 import type { Fault, Mode } from '../settings.js';
-import type { MasterLookup, Operation, PendingCommand } from './operations.js';
+import type { Operation } from './operations.js';
+import type { Lag } from './recovery.js';
 
 export interface Observation extends LoadReport {
   readonly mode: Mode;
   readonly fault: Fault;
   readonly operations: readonly Operation[];
   readonly events: readonly TimedEvent[];
-  readonly faulted: { readonly address: string; readonly shard: number };
+  /** `servers` has the names of the master and its replicas. */
+  readonly faulted: { readonly address: string; readonly shard: number; readonly servers: readonly string[] };
   readonly faultMs: number;
   /** The time at which the trial knew of a new master; null if it saw none while the fault lasted. */
   readonly failoverMs: number | null;
   /** The end of the fault: killed processes were started again, cut links were restored. */
   readonly repairMs: number;
-  /** The commands that were still waiting for a reply at the end of the fault. */
-  readonly unanswered: readonly PendingCommand[];
+  /** What the clients still lacked when their time was up; null if they recovered. */
+  readonly lag: Lag | null;
+  /** Only with the fault `restart`: the time until the master responded again, and the settings that decide what follows. */
+  readonly restart?: { readonly tookMs: number; readonly timeoutMs: number; readonly hasGuards: boolean };
   /** The time at which the servers were back, after a fault that needs no failover; null if they never came back or never went down. */
   readonly restoredMs: number | null;
   /** The time at which all members ran, agreed and were in sync again; null if that did not happen during the trial. */
@@ -40,12 +44,7 @@ export interface LoadReport extends Pick<Evidence, 'unchecked'> {
   /** Acknowledged writes per second at full speed before the fault. */
   readonly writesPerSecond?: number;
   /** Only if the user's program was the client. */
-  readonly program?: {
-    readonly result: ProgramResult;
-    readonly lookUps: readonly MasterLookup[];
-    /** Whether the program wrote through a proxy, and so could not look up the master. */
-    readonly usesProxy: boolean;
-  };
+  readonly program?: ProgramResult;
 }
 
 /** A step with the name of its observer. */

@@ -1,12 +1,11 @@
 /** The operations of the clients with their outcomes. Times are monotonic milliseconds. */
 
-/** Stands for the address of a server behind a proxy. */
-export const PROXY = 'proxy';
+export { PROXY } from '../../../topologies/clients/proxy-client.js';
 /** The error of a command whose connection was closed before the reply, or that was still waiting at the end. */
 export const NO_REPLY = 'NO_REPLY';
 
 export interface Operation {
-  readonly kind: 'write' | 'read';
+  readonly kind: 'write' | 'read' | 'publish';
   /** Number of the write; for a read, number of the write that it looks for. */
   readonly number: number;
   /** The index of the shard that has its key; null if that is not known. */
@@ -15,6 +14,8 @@ export interface Operation {
   readonly command?: string;
   /** Only with `--exec`: the start of the key, up to the first part that has a digit. */
   readonly keyPrefix?: string;
+  /** Only with `--exec`: the `id` of its {@link Link}. */
+  readonly connection?: number;
   /** Index of the client. */
   readonly client: number;
   /** The scheduled time, even if the client could not send the operation then. */
@@ -40,12 +41,24 @@ export type Outcome =
       readonly error: string;
     };
 
-export interface PendingCommand {
-  readonly server: string;
+export interface PendingCommand extends Pick<Operation, 'kind' | 'shard' | 'keyPrefix'> {
   readonly command: string;
   readonly sentMs: number;
-  /** Whether the command reads or writes keys. */
-  readonly isOperation: boolean;
+  readonly isBlocking: boolean;
+}
+
+/** A connection of the user's program to a server or a proxy. */
+export interface Link {
+  readonly id: number;
+  readonly server: string;
+  /** The address of the member's server, if the connection goes to the proxy of a member of `vedette serve`. */
+  readonly member?: string;
+  readonly openedMs: number;
+  readonly closedMs: number | null;
+  /** Whether it has had any operation. */
+  readonly hasWorked: boolean;
+  /** The operations that wait for their reply. */
+  readonly pending: readonly PendingCommand[];
 }
 
 /** A request to a sentinel for the master, or to a node for the slots. */
@@ -59,59 +72,49 @@ export function writtenTo({ kind, outcome }: Operation): string | null {
   return kind === 'write' && outcome.kind === 'acknowledged' ? outcome.server : null;
 }
 
-/**
- * The operations that wait at the former master, and whose command has not reached another server. A client may have abandoned the
- * others without closing their connection.
- */
-export function strandedAt(
-  formerMaster: string,
-  pendingCommands: readonly PendingCommand[],
-  movedCommands: ReadonlySet<string | undefined>,
-): PendingCommand[] {
-  const elsewhere = new Set(
-    pendingCommands.filter(({ server }) => server !== formerMaster).map(({ command }) => command),
-  );
-  return pendingCommands.filter(
-    ({ server, command, isOperation }) =>
-      server === formerMaster && isOperation && !movedCommands.has(command) && !elsewhere.has(command),
-  );
-}
-
 const REGULAR_PARTS = 3;
 const REGULAR_PART_MS = 330;
 /** With more distinct key prefixes than this, the prefixes are names of users or sessions, and do not identify parts of the program. */
 const MAX_KEY_PREFIXES = 12;
 
+type Work = Pick<Operation, 'command' | 'keyPrefix'>;
+
 /** The kinds of work that an operation belongs to: `HSET`, and `HSET app:payments`. */
-export function activitiesOf({ command, keyPrefix }: Operation): string[] {
+export function activitiesOf({ command, keyPrefix }: Work): string[] {
   if (command === undefined) return [];
   return keyPrefix ? [command, `${command} ${keyPrefix}`] : [command];
 }
 
-/** The activities among a program's acknowledged writes before the fault, each with the times of these writes. */
-export function writesBefore(operations: readonly Operation[], faultMs: number): Map<string, number[]> {
-  const writes = operations.filter((each) => writtenTo(each) !== null && each.endMs <= faultMs);
-  const prefixes = new Map<string | undefined, Set<string | undefined>>();
-  for (const { command, keyPrefix } of writes) prefixes.getOrInsert(command, new Set()).add(keyPrefix);
-  const times = new Map<string, number[]>();
-  for (const write of writes) {
-    const count = prefixes.get(write.command)!.size > MAX_KEY_PREFIXES ? 1 : Infinity;
-    for (const activity of activitiesOf(write).slice(0, count))
-      times.getOrInsert(activity, []).push(write.endMs);
-  }
-  return times;
-}
+/** What a program did before the fault. */
+export class Routine {
+  /** The activities of its acknowledged writes and messages. */
+  readonly activities: readonly string[];
+  /**
+   * Those that it has kept up all through the last second. Each is expected again, because a consumer that keeps polling would otherwise
+   * hide a producer that has died.
+   */
+  readonly regular: readonly string[];
+  private readonly prefixes = new Map<string | undefined, Set<string | undefined>>();
 
-/**
- * The activities that a program has kept up all through the last second before the fault. Each is expected again, because a consumer
- * that keeps polling would otherwise hide a producer that has died.
- */
-export function regularWrites(operations: readonly Operation[], faultMs: number): string[] {
-  const isRegular = (times: readonly number[]): boolean => {
-    const parts = times.map((ms) => Math.floor((faultMs - ms) / REGULAR_PART_MS));
-    return new Set(parts.filter((part) => part < REGULAR_PARTS)).size === REGULAR_PARTS;
-  };
-  return [...writesBefore(operations, faultMs)]
-    .filter(([, times]) => isRegular(times))
-    .map(([activity]) => activity);
+  constructor(operations: readonly Operation[], faultMs: number) {
+    const before = operations.filter(
+      ({ outcome, endMs }) => outcome.kind === 'acknowledged' && endMs <= faultMs,
+    );
+    for (const { command, keyPrefix } of before) this.prefixes.getOrInsert(command, new Set()).add(keyPrefix);
+    const sent = before.filter(({ kind, command }) => kind !== 'read' && command !== undefined);
+    const byActivity = Map.groupBy(sent, (each) => this.activityOf(each));
+    this.activities = [...byActivity.keys()];
+    this.regular = this.activities.filter((activity) => {
+      const parts = byActivity
+        .get(activity)!
+        .map(({ endMs }) => Math.floor((faultMs - endMs) / REGULAR_PART_MS));
+      return new Set(parts.filter((part) => part < REGULAR_PARTS)).size === REGULAR_PARTS;
+    });
+  }
+
+  /** The most specific activity that identifies a part of the program. */
+  activityOf(work: Work): string {
+    const isSpecific = (this.prefixes.get(work.command)?.size ?? Infinity) <= MAX_KEY_PREFIXES;
+    return activitiesOf(work).at(isSpecific ? -1 : 0) ?? '';
+  }
 }

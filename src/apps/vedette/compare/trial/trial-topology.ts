@@ -35,7 +35,7 @@ import { withoutInherited } from '../../../topologies/inherited-variables.js';
 import { memberConfiguration } from '../../../topologies/serve/member-configuration.js';
 import { startServeMembers } from '../../../topologies/serve/start-serve-group.js';
 import { timeoutMsOf, topologyOf, type Column, type CompareSettings } from '../settings.js';
-import { configurationOf } from './configuration.js';
+import { configurationOf, electionDelayLines, hasGuards } from './configuration.js';
 import { HARNESS_SIDE } from './faults.js';
 
 /** The components that differ between the kinds of topologies. */
@@ -57,8 +57,8 @@ interface StartedComponents {
 export interface TrialTopology extends StartedComponents {
   readonly control: TopologyControl;
   shardOf(key: string): number;
-  /** The environment variables for a command of the user. @param proxy the proxy address to give to the command */
-  variables(master: Member, proxy?: HostAndPort | null): Variables;
+  /** The environment variables for a command of the user. */
+  variables(master: Member): Variables;
 }
 
 type Settings = Pick<
@@ -80,7 +80,7 @@ export async function startTrialTopology(
   const imported = configurationOf(column, settings);
   const start = column.variant === 'served' ? startServeGroup : startConfigured;
   const started = await start(machine, column, settings, site, imported);
-  const { topology, roles, masters } = started;
+  const { topology, roles, masters, proxy } = started;
   const ranges = slotRanges(masters.length);
   return {
     ...started,
@@ -94,7 +94,7 @@ export async function startTrialTopology(
       const slot = keySlot(key);
       return ranges.findIndex(([, last]) => slot <= last);
     },
-    variables: ({ announced }, proxy = started.proxy) => ({
+    variables: ({ announced }) => ({
       ...withoutInherited(platform.processes.environment),
       ...(column.variant === 'proxied' ? commonVariables(topology) : started.addresses),
       ...(column.mode === 'sentinel' && proxy === null
@@ -125,11 +125,12 @@ export function networkOf(
 
 async function startConfigured(
   platform: Platform,
-  { mode, engine, durability, electionDelay, variant }: Column,
+  column: Column,
   settings: Settings,
   site: Site,
   imported: ImportedConfiguration | null,
 ): Promise<StartedComponents> {
+  const { mode, engine, durability, variant } = column;
   const engines = repeatEngine(engine.engine, SERVERS);
   const timeoutMs = timeoutMsOf(settings, mode);
   // At Ctrl-C this process first reports the results and then stops the members itself.
@@ -138,8 +139,8 @@ async function startConfigured(
     isDurable: durability === 'durable',
     isFast: variant === 'early' || variant === 'proxied',
     hasTls: settings.hasTls,
-    hasGuards: variant === 'guarded' || settings.hasGuards === true,
-    ...importedServerSettings(imported, electionDelay === 'fast' ? ['cluster-election-delay fast'] : []),
+    hasGuards: hasGuards(column, settings),
+    ...importedServerSettings(imported, electionDelayLines(column)),
     ...(variant === 'proxied' ? { proxyPort: 0 } : {}),
     ...site,
   };

@@ -5,7 +5,8 @@
 import { delay } from '../../../../base/platform/delay.js';
 import type { Platform, Timer } from '../../../../base/platform/platform.js';
 import { LabError } from '../../../topologies/errors.js';
-import { FaultNetwork } from '../../../topologies/fault-network.js';
+import { GUARDS } from '../../../topologies/data-loss-guard-setting.js';
+import { canRelay, FaultNetwork } from '../../../topologies/fault-network.js';
 import {
   findBlockingLines,
   withBlockingLines,
@@ -14,11 +15,13 @@ import {
 import { VolatileDisk } from '../../../topologies/volatile-disk.js';
 import { electionRetryMs } from '../expected-outage.js';
 import { needsFailover, timeoutMsOf } from '../settings.js';
+import { promotionsOf } from '../verdict/failover-phases.js';
 import { hasUnsyncedWrites } from './configuration.js';
-import { endFault, injectFault, LASTING_TIMEOUTS, needsNetwork, type FaultContext } from './faults.js';
+import { endFault, injectFault, LASTING_TIMEOUTS, needsNetwork } from './faults.js';
 import type { Load, OpenLoad, TrialContext } from './load.js';
 import type { Observation, TimedEvent } from './observation.js';
-import { activitiesOf, regularWrites, strandedAt, writtenTo, type Operation } from './operations.js';
+import { writtenTo, type Operation } from './operations.js';
+import { Recovery, type Lag } from './recovery.js';
 import { serverName, startTrialTopology } from './trial-topology.js';
 import { runUserCheck } from './user-check-command.js';
 
@@ -35,19 +38,28 @@ const FAILOVER_LIMIT_MS = 10_000;
 const REPEATED_ELECTIONS = 3;
 const REJOIN_LIMIT_MS = 60_000;
 const CHECK_INTERVAL_MS = 10;
+/** Each check of the recovery goes through all connections that the program has had. */
+const RECOVERY_INTERVAL_MS = 100;
+/** Each part of a program has its own time, which begins with its first attempt. All parts together get this multiple of it. */
+const MAX_HOLDS = 4;
 /** The members' roles are polled rarely enough not to slow the failover down. */
 const ROLES_INTERVAL_MS = 500;
+
+/** A trial whose fault did not happen as intended. It says nothing, and is repeated. */
+export class UnprovenFault extends Error {
+  override readonly name = 'UnprovenFault';
+}
 
 export interface Trial {
   readonly observation: Observation;
   readonly version: string;
 }
 
-/** @throws LabError, Interrupted; both after the topology has been closed */
+/** @throws LabError, UnprovenFault, Interrupted; all after the topology has been closed */
 export async function runTrial(plan: Omit<TrialContext, 'subject'>, openLoad: OpenLoad): Promise<Trial> {
   const { platform, fault, column, settings, interruption } = plan;
   const disk = fault === 'power' && hasUnsyncedWrites(column) ? await VolatileDisk.open(platform) : null;
-  const hasRelays = needsNetwork(fault) || settings.program !== undefined;
+  const hasRelays = needsNetwork(fault) || (settings.program !== undefined && canRelay(platform));
   try {
     const subject = await startTrialTopology(platform, column, settings, {
       ...(hasRelays ? { network: new FaultNetwork(platform) } : {}),
@@ -74,8 +86,7 @@ class RunningTrial {
   private readonly stalls: StallMeter;
   private readonly timeoutMs: number;
   private readonly blockingLines = new Set<string>();
-  private faulted = { address: '', shard: 0 };
-  private regular: readonly string[] = [];
+  private faulted: Observation['faulted'] = { address: '', shard: 0, servers: [] };
 
   constructor(
     private readonly context: TrialContext,
@@ -102,18 +113,15 @@ class RunningTrial {
     await delay(platform.timers, WARM_UP_MS + platform.random.integer(FAULT_TIME_RANGE_MS));
     const shard = load.chooseShard();
     const master = subject.masters[shard]!;
-    this.faulted = { address: serverName(master), shard };
+    const servers = [master, ...(await control.roles.replicasOf(master))].map(({ name }) => name);
+    this.faulted = { address: serverName(master), shard, servers };
     await control.roles.recordMasters();
+    if (this.events.some(({ event }) => event === 'promoted' || event === 'switched'))
+      throw new UnprovenFault(
+        'The servers failed over before the fault. Raise --down-after, or use an idle machine.',
+      );
     const { strandedClients } = load;
-    const faults: FaultContext = {
-      platform,
-      control,
-      master,
-      strandedClients,
-      timeoutMs,
-      disk,
-      interruption,
-    };
+    const faults = { platform, control, master, strandedClients, timeoutMs, disk, interruption };
 
     this.stalls.start();
     const faultMs = this.nowMs();
@@ -121,19 +129,28 @@ class RunningTrial {
       throw await withBlockingLines(
         error,
         column.engine.imported?.sources,
-        subject.topology.members,
+        control.topology.members,
         'failover',
       );
     });
     const injectedMs = this.nowMs();
-    this.regular = regularWrites(this.follow(0)(), faultMs);
+    const hasGuards = master.configured(GUARDS) !== 'no';
+    const restart =
+      fault === 'restart' ? { tookMs: master.respondedAtMs! - faultMs, timeoutMs, hasGuards } : undefined;
     const failoverMs = fault === 'power' ? null : await this.waitForFailover(faultMs);
     // The return of the former master would hide a client that does not follow the failover.
-    if (failoverMs !== null) await this.waitForMove(failoverMs);
-    const [repairMs, pendingCommands] = [this.nowMs(), load.pendingCommands()];
+    let lag =
+      failoverMs === null ? null : await this.waitForClients(faultMs, failoverMs, this.faulted.address);
+    if (failoverMs !== null) await delay(platform.timers, AFTER_FAILOVER_MS);
+    const repairMs = this.nowMs();
     await this.explain('writes', load.operations);
     await endFault(faults);
-    const rejoinedMs = await this.waitForRecovery(failoverMs);
+    const rejoinedMs = await this.waitForRejoin(failoverMs);
+    if (failoverMs === null && !needsFailover(fault))
+      lag = await this.waitForClients(faultMs, restart === undefined ? repairMs : injectedMs, null);
+    // After a failover without a wait for the former master, the clients have already written again.
+    if (failoverMs === null ? lag?.stuck === undefined : settings.waitsForRejoin || rejoinedMs !== null)
+      await this.waitForWrites();
     const stallMs = this.stalls.stop();
     const report = await load.finish();
     observer.stop();
@@ -153,7 +170,8 @@ class RunningTrial {
       faultMs,
       failoverMs,
       repairMs,
-      unanswered: pendingCommands,
+      lag,
+      restart,
       restoredMs: restored[fault] ?? null,
       rejoinedMs,
       stallMs,
@@ -176,12 +194,16 @@ class RunningTrial {
     const { fault, column, subject } = this.context;
     let polledAtMs = faultMs;
     const hasFailedOver = async (): Promise<boolean> => {
-      if (this.events.some(({ event, atMs }) => event === 'promoted' && atMs >= faultMs)) return true;
+      if (
+        promotionsOf(column.mode, this.events, this.faulted).some(({ isOfFaultedShard }) => isOfFaultedShard)
+      )
+        return true;
       if (this.nowMs() - polledAtMs < ROLES_INTERVAL_MS) return false;
       polledAtMs = this.nowMs();
       // A member that is starting or stepping down may not respond.
       const [successor] = await Promise.allSettled([subject.roles.successor()]);
-      return successor.status === 'fulfilled' && typeof successor.value !== 'string';
+      const found = successor.status === 'fulfilled' ? successor.value : '';
+      return typeof found !== 'string' && this.faulted.servers.includes(found.name);
     };
     const within = async (limitMs: number): Promise<number | null> =>
       (await this.until(limitMs, hasFailedOver)) ? this.nowMs() : null;
@@ -191,63 +213,58 @@ class RunningTrial {
     return within(FAILOVER_LIMIT_MS + REPEATED_ELECTIONS * electionRetryMs(column.mode, timeoutMs));
   }
 
-  /** Waits until the clients write to the new master, and have abandoned or retried everything that they sent to the former master. */
-  private async waitForMove(failoverMs: number): Promise<void> {
-    const { load, faulted } = this;
-    const moved = new Set<string | undefined>();
-    let hasWritten = false;
-    const newOperations = this.follow(0);
-    await this.until(load.holdMs, () => {
-      for (const operation of newOperations()) {
-        const { kind, endMs, outcome } = operation;
-        if (outcome.kind !== 'acknowledged' || outcome.server === faulted.address || endMs < failoverMs)
-          continue;
-        if (kind === 'write') hasWritten = true;
-        for (const activity of activitiesOf(operation)) moved.add(activity);
-      }
-      const hasMoved = hasWritten && this.regular.every((command) => moved.has(command));
-      return (
-        load.hasEnded || (hasMoved && strandedAt(faulted.address, load.pendingCommands(), moved).length === 0)
-      );
+  /** Waits until the clients have recovered, or until the time of one that lags is up. Resolves with that lag. */
+  private async waitForClients(faultMs: number, fromMs: number, former: string | null): Promise<Lag | null> {
+    const { load } = this;
+    const { fault, column } = this.context;
+    const recovery = new Recovery(load.operations, {
+      shard: this.faulted.shard,
+      faultMs,
+      fromMs,
+      former,
+      isFormerConnected: fault === 'manual' || fault === 'restart',
+      isCluster: column.mode === 'cluster',
     });
-    await delay(this.context.platform.timers, AFTER_FAILOVER_MS);
+    const startMs = this.nowMs();
+    let lag: Lag | null = null;
+    const isOver = (): boolean => {
+      lag = recovery.lagAt(this.nowMs(), load.connections?.());
+      return lag === null || load.hasEnded || this.nowMs() >= Math.max(startMs, lag.sinceMs) + load.holdMs;
+    };
+    if (await this.until(MAX_HOLDS * load.holdMs, isOver, RECOVERY_INTERVAL_MS)) return lag;
+    throw new UnprovenFault('The program was still recovering at the end of the trial. Raise --hold.');
   }
 
   /** Resolves with the time at which the former master had rejoined, or with null if that was not within the trial. */
-  private async waitForRecovery(failoverMs: number | null): Promise<number | null> {
-    const { load, faulted } = this;
-    const { platform, settings, subject } = this.context;
-    const rejoin = (): Promise<number | null> =>
-      subject.waitReady(REJOIN_LIMIT_MS).then(
-        () => this.nowMs(),
-        (error: unknown) => {
-          if (error instanceof LabError && error.code === 'NOT_READY') return null;
-          throw error;
-        },
-      );
-    const writeAgain = async (): Promise<void> => {
-      const writers = new Set<number>();
-      // After a failover the regular writes have already had their time to resume.
-      const missing = new Set<string | undefined>(failoverMs === null ? this.regular : []);
-      const newOperations = this.follow(load.operations.length);
-      await this.until(load.holdMs, () => {
-        for (const write of newOperations().filter((each) => writtenTo(each) !== null)) {
-          writers.add(write.client);
-          for (const activity of activitiesOf(write)) missing.delete(activity);
-        }
-        return load.hasEnded || (writers.size >= load.clientCount && missing.size === 0);
-      });
-      await delay(platform.timers, AFTER_RECOVERY_MS);
-    };
-    const repairedAt = load.operations.length;
+  private async waitForRejoin(failoverMs: number | null): Promise<number | null> {
+    const { operations } = this.load;
+    const { settings, subject } = this.context;
+    const repairedAt = operations.length;
     if (!settings.waitsForRejoin && failoverMs !== null) {
-      await writeAgain();
+      await this.waitForWrites();
       // Until the former master becomes a replica, it may acknowledge writes that are later lost.
-      if (!load.operations.slice(repairedAt).some((each) => writtenTo(each) === faulted.address)) return null;
+      if (!operations.slice(repairedAt).some((each) => writtenTo(each) === this.faulted.address)) return null;
     }
-    const rejoinedMs = await rejoin();
-    await writeAgain();
-    return rejoinedMs;
+    try {
+      await subject.waitReady(REJOIN_LIMIT_MS);
+      return this.nowMs();
+    } catch (error) {
+      if (error instanceof LabError && error.code === 'NOT_READY') return null;
+      throw error;
+    }
+  }
+
+  /** Waits until each client has written again to the keys of the faulted master, and lets them go on for a moment. */
+  private async waitForWrites(): Promise<void> {
+    const { load, faulted } = this;
+    const writers = new Set<number>();
+    let seen = load.operations.length;
+    await this.until(load.holdMs, () => {
+      for (const each of load.operations.slice(seen, (seen = load.operations.length)))
+        if (each.shard === faulted.shard && writtenTo(each) !== null) writers.add(each.client);
+      return load.hasEnded || writers.size >= load.clientCount;
+    });
+    await delay(this.context.platform.timers, AFTER_RECOVERY_MS);
   }
 
   /** Looks for lines of the user's files that explain the symptom. Resolves to whether there are any. */
@@ -262,24 +279,17 @@ class RunningTrial {
     return lines.length > 0;
   }
 
-  /** Returns a function that yields the operations on keys of the faulted master since its previous call. */
-  private follow(from: number): () => Operation[] {
-    let seen = from;
-    return () => {
-      const { operations } = this.load;
-      return operations
-        .slice(seen, (seen = operations.length))
-        .filter(({ shard }) => shard === this.faulted.shard);
-    };
-  }
-
   /** Resolves to false at the time limit. @throws Interrupted */
-  private async until(limitMs: number, condition: () => boolean | Promise<boolean>): Promise<boolean> {
+  private async until(
+    limitMs: number,
+    condition: () => boolean | Promise<boolean>,
+    intervalMs = CHECK_INTERVAL_MS,
+  ): Promise<boolean> {
     const { platform, interruption } = this.context;
     for (
       const endMs = this.nowMs() + limitMs;
       !(await condition());
-      await delay(platform.timers, CHECK_INTERVAL_MS)
+      await delay(platform.timers, intervalMs)
     ) {
       interruption.check();
       if (this.nowMs() >= endMs) return false;

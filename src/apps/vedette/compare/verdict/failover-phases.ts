@@ -1,9 +1,9 @@
-/** Derives the phases of a failover from its steps. */
+/** Derives the phases and the promotions of a failover from its steps. */
 import type { StepKind } from '../../../../failover/steps.js';
-import type { TimedEvent } from '../trial/observation.js';
+import type { Observation, TimedEvent } from '../trial/observation.js';
 import type { Phase, PhaseMark } from '../results.js';
 import type { Mode } from '../settings.js';
-import { rounded } from '../statistics.js';
+import { rounded } from '../topology-statistics.js';
 
 /** `every`: the first step of each observer; `first`: only the earliest step. */
 const RULES: readonly (readonly [phase: Phase, which: 'every' | 'first', ...kinds: StepKind[]])[] = [
@@ -42,9 +42,24 @@ export function phasesOf(
   );
 }
 
-/** Number of replicas that became masters. All sentinels report the same switch, which counts once. */
-export function promotionsIn(mode: Mode, events: readonly TimedEvent[]): number {
-  if (mode === 'cluster') return events.filter(({ event }) => event === 'promoted').length;
-  const switches = events.filter(({ event }) => event === 'switched');
-  return new Set(switches.map(({ master, replica }) => `${master} ${replica}`)).size;
+export interface Promotion {
+  readonly atMs: number;
+  readonly isOfFaultedShard: boolean;
+}
+
+/** The replicas that became masters, in order. All sentinels report the same switch, and its leader also the promotion; they count once. */
+export function promotionsOf(
+  mode: Mode,
+  events: readonly TimedEvent[],
+  { servers }: Observation['faulted'],
+): Promotion[] {
+  const steps = events
+    .filter(({ event }) => event === 'promoted' || (mode === 'sentinel' && event === 'switched'))
+    .sort((a, b) => a.atMs - b.atMs);
+  return steps
+    .filter((step) => mode === 'cluster' || step === steps.find(({ replica }) => replica === step.replica))
+    .map(({ atMs, observer }) => ({
+      atMs,
+      isOfFaultedShard: mode === 'sentinel' || servers.includes(observer),
+    }));
 }

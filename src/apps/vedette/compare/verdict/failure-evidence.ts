@@ -1,24 +1,22 @@
-/** Derives from a trial's observations who was slow, what a stuck client did, and how each lost write was lost. Pure. */
-import type { Evidence, Loss, Stuck } from '../results.js';
+/** Derives from a trial's observations who was slow, and how each lost write was lost. Pure. */
+import type { Evidence, Loss } from '../results.js';
 import { needsFailover } from '../settings.js';
-import { rounded } from '../statistics.js';
+import { rounded } from '../topology-statistics.js';
 import type { Observation } from '../trial/observation.js';
-import {
-  activitiesOf,
-  NO_REPLY,
-  PROXY,
-  regularWrites,
-  strandedAt,
-  writesBefore,
-  writtenTo,
-  type Operation,
-} from '../trial/operations.js';
+import { activitiesOf, PROXY, Routine, writtenTo, type Operation } from '../trial/operations.js';
+import type { Promotion } from './failover-phases.js';
 
 /** The error codes with which a master reports that it cannot accept writes yet. */
 const NOT_READY = ['CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'NOREPLICAS', 'TRYAGAIN'];
 
-export function evidenceOf(seen: Observation, promotedMs: number | null): Evidence {
-  const { fault, faulted, repairMs, measuredClients, repeats } = seen;
+/** The time of the first promotion that replaced the faulted master. */
+export function promotedMsOf(promotions: readonly Promotion[]): number | null {
+  return promotions.find(({ isOfFaultedShard }) => isOfFaultedShard)?.atMs ?? null;
+}
+
+export function evidenceOf(seen: Observation, promotions: readonly Promotion[]): Evidence {
+  const { fault, faulted, repairMs, measuredClients, repeats, lag } = seen;
+  const promotedMs = promotedMsOf(promotions);
   const affected = seen.operations.filter(
     ({ shard, client, endMs }) =>
       shard === faulted.shard && (measuredClients?.has(client) ?? true) && endMs <= seen.endMs,
@@ -31,15 +29,14 @@ export function evidenceOf(seen: Observation, promotedMs: number | null): Eviden
   return {
     ...(hasNoMaster ? { serversMs: null, clientMs: null } : timesOf(seen, affected, failoverMs)),
     hasNoMaster,
-    stuck:
-      failoverMs === null || seen.failoverMs === null
-        ? silentPartOf(seen, affected)
-        : stuckOf(seen, affected, failoverMs),
+    // Without a failover, a client that never writes again has no pause, which says the same.
+    stuck: seen.failoverMs !== null || lag?.stuck?.isPartial ? (lag?.stuck ?? null) : null,
+    idle: lag?.idle,
     ...(seen.program === undefined ? {} : writePatternOf(seen, affected)),
-    lost: lossesOf(seen, promotedMs),
+    lost: lossesOf(seen, promotions),
     unchecked: seen.unchecked,
     maybeRepeated: repeats.possible ?? 0,
-    ...(repeats.command === undefined ? {} : { repeatedCommand: repeats.command }),
+    repeatedCommand: repeats.command,
     blockingLines: seen.blockingLines,
   };
 }
@@ -54,15 +51,12 @@ function writePatternOf(
     const beforeMs = writes[index].endMs;
     return beforeMs <= faultMs && endMs > faultMs ? [] : endMs - beforeMs;
   });
-  const later = commandsOf(writes.filter(({ dueMs }) => dueMs > faultMs));
-  const missing =
-    later.size === 0
-      ? []
-      : [...writesBefore(writes, faultMs).keys()].filter((activity) => !later.has(activity));
+  const later = new Set(writes.filter(({ dueMs }) => dueMs > faultMs).flatMap(activitiesOf));
   return {
     // The lower quartile, because one of a few gaps may be a stall.
     intervalMs: rounded(gapsMs.sort((a, b) => a - b)[gapsMs.length >> 2] ?? 0),
-    notRepeated: missing.filter((activity) => !missing.some((other) => other.startsWith(`${activity} `))),
+    notRepeated:
+      later.size === 0 ? [] : new Routine(writes, faultMs).activities.filter((each) => !later.has(each)),
   };
 }
 
@@ -95,94 +89,28 @@ function timesOf(
   };
 }
 
-/** For a trial without a failover: finds a regular write that did not resume with the others when the master was back. */
-function silentPartOf(
-  { fault, faultMs, repairMs, restoredMs }: Observation,
-  operations: readonly Operation[],
-): Stuck | null {
-  const fromMs = fault === 'power' ? repairMs : (restoredMs ?? Infinity);
-  const resumed = commandsOf(operations.filter((each) => writtenTo(each) !== null && each.endMs >= fromMs));
-  const missing = regularWrites(operations, faultMs).find((command) => !resumed.has(command));
-  return resumed.size === 0 || missing === undefined
-    ? null
-    : { state: 'silent', detail: missing, isPartial: true };
-}
-
-function stuckOf(seen: Observation, operations: readonly Operation[], promotedMs: number): Stuck | null {
-  const { faulted, faultMs, repairMs, unanswered, program } = seen;
-  const isFormer = ({ outcome }: Operation): boolean => outcome.server === faulted.address;
-  const moved = operations.filter(
-    (each) => each.outcome.kind === 'acknowledged' && !isFormer(each) && each.endMs >= faultMs,
-  );
-  const movedInTime = moved.filter(({ endMs }) => endMs < repairMs);
-  // The second half of the wait shows the state in which the client has ended up.
-  const lateMs = (promotedMs + repairMs) / 2;
-  const overdue = unanswered.filter(({ sentMs }) => sentMs < lateMs);
-  if (movedInTime.some(({ kind }) => kind === 'write')) {
-    const [stranded] = strandedAt(faulted.address, unanswered, commandsOf(movedInTime)).filter((each) =>
-      overdue.includes(each),
-    );
-    if (stranded !== undefined) return { state: 'waiting', detail: stranded.command, isPartial: true };
-    const everMoved = commandsOf(moved);
-    const refused = operations.filter(
-      (each) => isFormer(each) && errorOf(each) === 'READONLY' && !everMoved.has(each.command),
-    );
-    if (refused.length > 1) return { state: 'former-master', detail: 'READONLY', isPartial: true };
-    const inTime = commandsOf(movedInTime);
-    const missing = regularWrites(operations, faultMs).find((command) => !inTime.has(command));
-    if (missing === undefined) return null;
-    const staysBehind = operations.some(
-      (each) =>
-        activitiesOf(each).includes(missing) &&
-        writtenTo(each) === faulted.address &&
-        each.endMs >= lateMs &&
-        each.endMs < repairMs,
-    );
-    return staysBehind
-      ? { state: 'former-master', isPartial: true }
-      : { state: 'silent', detail: missing, isPartial: true };
-  }
-  const late = operations.filter(
-    ({ kind, endMs }) => kind === 'write' && endMs >= lateMs && endMs < repairMs,
-  );
-  if (late.some((each) => writtenTo(each) === faulted.address)) return { state: 'former-master' };
-  const refusal = late.findLast(
-    (each) =>
-      !isFormer(each) &&
-      each.outcome.server !== undefined &&
-      ![NO_REPLY, 'MOVED'].includes(errorOf(each) ?? NO_REPLY),
-  );
-  // The built-in clients do not record where an error came from.
-  const error =
-    refusal === undefined
-      ? late.map(errorOf).findLast((code) => code === 'NOREPLICAS' && program === undefined)
-      : errorOf(refusal);
-  if (typeof error === 'string') return { state: 'refused', detail: error };
-  const waiting = overdue.find(({ server }) => server === faulted.address || server === PROXY);
-  if (waiting !== undefined) return { state: 'waiting', detail: waiting.command };
-  const hasLookedUp =
-    program?.lookUps.some(
-      ({ server, atMs }) => server !== faulted.address && atMs >= promotedMs && atMs < repairMs,
-    ) ?? true;
-  return { state: !hasLookedUp && program?.usesProxy === false ? 'never-asked' : 'silent' };
-}
-
 function lossesOf(
   { operations, lostWrites, fault, faultMs, faulted, repairMs, restoredMs }: Observation,
-  promotedMs: number | null,
+  promotions: readonly Promotion[],
 ): Evidence['lost'] {
+  const promotedMs = promotedMsOf(promotions);
+  const ownCount = promotions.filter(({ isOfFaultedShard }) => isOfFaultedShard).length;
   const lost = new Set(lostWrites);
   const counts: Partial<Record<Loss, number>> = {};
   // A replica that has resynchronized from an empty master may still be promoted. The loss of the very first write shows that this
   // happened.
   const first = operations.find((each) => each.shard === faulted.shard && writtenTo(each) !== null);
-  const isEmptied = fault === 'restart' && (promotedMs === null || lost.has(first?.number ?? -1));
+  const hasLostAll = lost.has(first?.number ?? -1);
+  const isEmptied = fault === 'restart' && (promotedMs === null || hasLostAll);
   const lossKindOf = (write: Operation): Loss => {
     if (fault === 'power' && write.endMs < repairMs) return 'power';
-    if (write.shard !== faulted.shard) return 'unreplicated';
+    if (write.shard !== faulted.shard)
+      return promotions.length > ownCount ? 'second-promotion' : 'unreplicated';
     // Without a failover, a killed master has come back as the master.
     if (promotedMs === null && (fault === 'kill' || fault === 'sentinel-kill')) return 'empty-restart';
     if (isEmptied && write.dueMs < (restoredMs ?? 0)) return 'empty-restart';
+    if (ownCount > 1 && (writtenTo(write) !== faulted.address || (hasLostAll && write.endMs < faultMs)))
+      return 'second-promotion';
     const isFormer = [faulted.address, PROXY].includes(writtenTo(write)!);
     if (isFormer && write.endMs > (promotedMs ?? Infinity)) return 'former-master';
     return fault === 'restart' && write.dueMs > faultMs && isFormer ? 'empty-restart' : 'unreplicated';
@@ -193,12 +121,4 @@ function lossesOf(
     counts[way] = (counts[way] ?? 0) + 1;
   }
   return counts;
-}
-
-function commandsOf(operations: readonly Operation[]): Set<string | undefined> {
-  return new Set(operations.flatMap(activitiesOf));
-}
-
-function errorOf({ outcome }: Operation): string | null {
-  return outcome.kind === 'acknowledged' ? null : outcome.error;
 }

@@ -1,7 +1,7 @@
 /** What to change for each cause. test/integration/compare-remedies.test.ts applies each remedy. Backticks enclose code. Pure. */
 import type { ColumnResults, TrialResult } from '../results.js';
 import { isDurable, needsFailover } from '../settings.js';
-import type { Cause } from './failure-causes.js';
+import type { Cause } from './judgment.js';
 import { formatSettings, measuredAs } from './client-settings.js';
 
 export const REMEDIES = {
@@ -48,10 +48,10 @@ export function remediesOf(cause: Cause, column: ColumnResults, trial: TrialResu
 
 export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }: TrialResult): Remedy[] {
   const { fault, variant } = column;
-  const { stuck, blockingLines, unchecked } = evidence;
+  const { stuck = null, blockingLines = [], unchecked = {} } = evidence ?? {};
   const when = (condition: boolean, ...remedies: Remedy[]): Remedy[] => (condition ? remedies : []);
   const proxy = when(variant !== 'proxied', 'proxy');
-  const guards = when(variant !== 'guarded' && !isDurable(column), 'guards');
+  const guards = when(column.defaults === 'redis' || column.engine === 'stock', 'guards');
   const durable = when(!isDurable(column), 'durable');
   const isIsolated = fault === 'split-brain' || fault === 'partition-master';
   switch (cause) {
@@ -61,7 +61,7 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
     case 'never-asked':
       return ['discovery', ...proxy];
     case 'former-master':
-      if (stuck?.detail === 'READONLY') return ['discovery', ...proxy];
+      if (stuck?.isPartial) return ['discovery', ...proxy];
       if (fault === 'split-brain') return durable;
       if (fault === 'manual') return [...when(stuck !== null, 'discovery'), ...guards, ...durable];
       // The former master was down, and the client reconnected to it.
@@ -73,6 +73,7 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
         ...when(isIsolated && column.mode === 'sentinel', 'min-replicas'),
       ];
     case 'lost':
+    case 'second-promotion':
       return durable;
     case 'empty-restart':
       return [...guards, ...durable, 'fsync'];
@@ -102,6 +103,7 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
         ...when('evicted' in unchecked, 'eviction'),
       ];
     case 'check':
+    case 'slow':
       return [];
   }
 }

@@ -1,13 +1,13 @@
 /** Computes the figures of a trial from its observations. Pure. */
 import { maxOf, minOf } from '../../../../base/platform/arrays.js';
 import { valuesAtPercentiles } from '../../../../base/platform/node/histogram.js';
-import type { LatencyPoint, PhaseMark, Throughput, TrialResult } from '../results.js';
+import type { LatencyPoint, Phase, PhaseMark, Throughput, TrialResult } from '../results.js';
 import { needsFailover } from '../settings.js';
-import { rounded } from '../statistics.js';
+import { rounded, tally } from '../topology-statistics.js';
 import type { Observation } from '../trial/observation.js';
-import { activitiesOf, PROXY, regularWrites, writtenTo, type Operation } from '../trial/operations.js';
-import { evidenceOf } from './failure-evidence.js';
-import { phasesOf, promotionsIn } from './failover-phases.js';
+import { activitiesOf, PROXY, Routine, writtenTo, type Operation } from '../trial/operations.js';
+import { evidenceOf, promotedMsOf } from './failure-evidence.js';
+import { phasesOf, promotionsOf } from './failover-phases.js';
 
 const BUCKET_MS = 50;
 const PERCENTILES = [0, 25, 50, 75, 90, 95, 99, 99.5, 99.9, 99.99, 100];
@@ -17,13 +17,18 @@ const MICROSECONDS = 1000;
 export function analyse(observation: Observation): TrialResult {
   const { faultMs, faulted, failoverMs, measuredClients, endMs } = observation;
   const serverPhases = phasesOf(observation.mode, observation.events, faulted.address, faultMs);
-  const promotedAtMs = serverPhases.find(({ phase }) => phase === 'promoted')?.atMs;
-  const promotedMs = promotedAtMs === undefined ? failoverMs : faultMs + promotedAtMs;
+  const promotions = promotionsOf(observation.mode, observation.events, faulted);
+  // The trial also polls the roles, and may find a promotion of which the observer has not heard.
+  if (failoverMs !== null && promotedMsOf(promotions) === null)
+    promotions.push({ atMs: failoverMs, isOfFaultedShard: true });
+  const promotedMs = promotedMsOf(promotions);
   const seen = {
     ...observation,
     operations: observation.operations.map((each) => withServer(each, faulted.address, promotedMs)),
   };
-  const operations = seen.operations.filter(({ outcome }) => outcome.kind !== 'redirected');
+  const operations = seen.operations.filter(
+    ({ kind, outcome }) => kind !== 'publish' && outcome.kind !== 'redirected',
+  );
   const writes = operations.filter(({ kind }) => kind === 'write');
   const reads = operations.filter(({ kind }) => kind === 'read');
   // Writes during the program's shutdown count toward the loss, but not toward the times.
@@ -33,22 +38,23 @@ export function analyse(observation: Observation): TrialResult {
   const others = timed.filter(({ shard }) => shard !== faulted.shard && shard !== null);
   const measured = affected.filter(isMeasured);
   const afterFault = seen.events.filter(({ atMs }) => atMs >= faultMs);
-  const evidence = evidenceOf(seen, promotedMs);
+  const evidence = evidenceOf(seen, promotions);
+  const gap = seen.program === undefined ? longestGap(measured, seen) : null;
+  const lateOnOldMaster = affected.filter(
+    (write) => writtenTo(write) === faulted.address && write.endMs > (promotedMs ?? Infinity),
+  );
   const result: TrialResult = {
     windowMs:
       seen.program === undefined ? unavailableMs(measured, seen) : programPauseMs(measured, seen, promotedMs),
     otherKeysWindowMs: others.length === 0 ? null : unavailableMs(others.filter(isMeasured), seen),
+    keysAffected: gap === null ? undefined : shareAffected(timed.filter(isMeasured), gap),
     writes: {
       acknowledged: writes.filter(isAcknowledged).length,
       failed: writes.filter((write) => !isAcknowledged(write)).length,
       lost: seen.lostWrites.length,
       twice: seen.repeats.count,
-      onOldMaster: affected.filter(
-        (write) =>
-          writtenTo(write) === faulted.address &&
-          write.endMs > (promotedMs ?? Infinity) &&
-          write.endMs < seen.repairMs,
-      ).length,
+      // Behind a proxy only their loss shows that the old master acknowledged them.
+      onOldMaster: Math.max(lateOnOldMaster.length, evidence.lost['former-master'] ?? 0),
     },
     reads: {
       answered: reads.filter(isAcknowledged).length,
@@ -58,10 +64,12 @@ export function analyse(observation: Observation): TrialResult {
         reads.filter(({ outcome }) => outcome.kind === 'acknowledged' && outcome.isStale).length +
         (seen.vanishedWrites?.length ?? 0),
     },
-    errors: countErrors(operations),
+    errors: Object.fromEntries(
+      tally(operations.map(({ outcome }) => (outcome.kind === 'failed' ? { [outcome.error]: 1 } : {}))),
+    ),
     latency: latencyOf(operations),
     phases: [...serverPhases, ...clientPhases(seen, measured)],
-    promotions: Math.max(promotionsIn(seen.mode, afterFault), failoverMs === null ? 0 : 1),
+    promotions: promotions.length,
     attempts: afterFault.filter(({ event }) => event === 'attempt-started').length,
     repairAtMs: rounded(seen.repairMs - faultMs),
     stallMs: rounded(seen.stallMs),
@@ -77,9 +85,9 @@ export function analyse(observation: Observation): TrialResult {
     evidence,
   };
   if (seen.program === undefined) return result;
-  const { output, ...program } = seen.program.result;
+  const { output, ...program } = seen.program;
   const hasFailed =
-    program.hasExitedEarly || program.exitStatus || evidence.stuck !== null || result.windowMs === null;
+    program.hasExitedEarly || program.exitStatus || seen.lag !== null || result.windowMs === null;
   return { ...result, program: hasFailed ? { ...program, output } : program };
 }
 
@@ -91,14 +99,23 @@ function withServer(operation: Operation, faulted: string, promotedMs: number | 
   return isEarly ? { ...operation, outcome: { ...outcome, server: faulted } } : operation;
 }
 
-/**
- * The longest time without an acknowledged write that ends after the fault. Null when no write was acknowledged after
- * the end of the fault.
- */
-export function unavailableMs(
-  writes: readonly Operation[],
-  { faultMs, repairMs }: Pick<Observation, 'faultMs' | 'repairMs'>,
-): number | null {
+type Gap = readonly [fromMs: number, toMs: number];
+type Times = Pick<Observation, 'faultMs' | 'repairMs'>;
+
+export function unavailableMs(writes: readonly Operation[], times: Times): number | null {
+  const gap = longestGap(writes, times);
+  return gap && rounded(gap[1] - gap[0]);
+}
+
+/** Each write of the built-in clients has a key of its own, so this is also the share of the keys. */
+function shareAffected(writes: readonly Operation[], [fromMs, toMs]: Gap): number {
+  const due = writes.filter(({ dueMs }) => dueMs > fromMs && dueMs < toMs);
+  const affected = due.filter((write) => !isAcknowledged(write) || write.endMs >= toMs);
+  return Math.round((100 * affected.length) / Math.max(1, due.length)) / 100;
+}
+
+/** The longest time without an acknowledged write that ends after the fault. Null when none was acknowledged after the fault's end. */
+function longestGap(writes: readonly Operation[], { faultMs, repairMs }: Times): Gap | null {
   const times = writes
     .filter(isAcknowledged)
     .map(({ endMs }) => endMs)
@@ -106,18 +123,21 @@ export function unavailableMs(
   const lastMs = times.at(-1);
   if (lastMs === undefined || lastMs < repairMs) return null;
   // Failed writes at the end extend the time as well.
-  times.push(
-    maxOf(
-      writes.map(({ dueMs }) => dueMs),
-      lastMs,
-    ),
+  return gapIn(
+    [
+      ...times,
+      maxOf(
+        writes.map(({ dueMs }) => dueMs),
+        lastMs,
+      ),
+    ],
+    faultMs,
   );
-  return maxGapMs(times, faultMs);
 }
 
 /**
  * Like {@link unavailableMs}, for the user's program. The program may exit before the fault ends, and sends nothing while it hangs, so the
- * time until its exit counts. So does the pause in each of its regular writes.
+ * time until its exit counts. So does the pause in each of its regular writes and messages.
  */
 function programPauseMs(
   writes: readonly Operation[],
@@ -136,20 +156,25 @@ function programPauseMs(
   );
   if (!hasRecovered) return null;
   const times = [...acknowledged.map((write) => write.endMs), endMs].sort((a, b) => a - b);
-  const timesOf = (command: string): number[] =>
-    acknowledged.filter((write) => activitiesOf(write).includes(command)).map((write) => write.endMs);
-  return maxOf(
-    [times, ...regularWrites(acknowledged, faultMs).map(timesOf)].map((each) => maxGapMs(each, faultMs)),
+  const sent = [
+    ...acknowledged,
+    ...seen.operations.filter((each) => each.kind === 'publish' && isAcknowledged(each)),
+  ];
+  const timesOf = (activity: string): number[] =>
+    sent.filter((each) => activitiesOf(each).includes(activity)).map((each) => each.endMs);
+  const gaps = [times, ...new Routine(sent, faultMs).regular.map(timesOf)].map((each) =>
+    gapIn(each, faultMs),
   );
+  return rounded(maxOf(gaps.map(([fromMs, toMs]) => toMs - fromMs)));
 }
 
 /** The longest gap between two consecutive times that ends after the fault. */
-function maxGapMs(times: readonly number[], faultMs: number): number {
-  let maxMs = 0;
+function gapIn(times: readonly number[], faultMs: number): Gap {
+  let gap: Gap = [faultMs, faultMs];
   for (let i = 1; i < times.length; i++) {
-    if (times[i]! >= faultMs) maxMs = Math.max(maxMs, times[i]! - times[i - 1]!);
+    if (times[i] >= faultMs && times[i] - times[i - 1] > gap[1] - gap[0]) gap = [times[i - 1], times[i]];
   }
-  return rounded(maxMs);
+  return gap;
 }
 
 /**
@@ -158,28 +183,18 @@ function maxGapMs(times: readonly number[], faultMs: number): number {
  */
 function clientPhases(seen: Observation, affected: readonly Operation[]): PhaseMark[] {
   const { faultMs, faulted, rejoinedMs } = seen;
-  const firstByClient = new Map<number, number>();
-  for (const write of affected) {
-    const server = writtenTo(write);
-    if (write.endMs < faultMs || server === null || server === faulted.address) continue;
-    const known = firstByClient.get(write.client) ?? Infinity;
-    firstByClient.set(write.client, Math.min(known, write.endMs));
-  }
-  const marks: PhaseMark[] = [];
-  if (firstByClient.size > 0) {
-    const times = [...firstByClient.values()];
-    marks.push({ phase: 'first-write', observer: 'clients', atMs: rounded(minOf(times) - faultMs) });
-    if (firstByClient.size === new Set(affected.map(({ client }) => client)).size) {
-      marks.push({
-        phase: 'clients-moved',
-        observer: 'clients',
-        atMs: rounded(maxOf(times) - faultMs),
-      });
-    }
-  }
-  if (rejoinedMs !== null)
-    marks.push({ phase: 'rejoined', observer: 'all', atMs: rounded(rejoinedMs - faultMs) });
-  return marks;
+  const moved = affected.filter(
+    (write) => write.endMs >= faultMs && (writtenTo(write) ?? faulted.address) !== faulted.address,
+  );
+  const timesMs = [...Map.groupBy(moved, ({ client }) => client).values()].map(([first]) => first.endMs);
+  const haveAllMoved = timesMs.length === new Set(affected.map(({ client }) => client)).size;
+  const mark = (phase: Phase, observer: string, ms: number | null): PhaseMark[] =>
+    ms !== null && Number.isFinite(ms) ? [{ phase, observer, atMs: rounded(ms - faultMs) }] : [];
+  return [
+    ...mark('first-write', 'clients', minOf(timesMs)),
+    ...mark('clients-moved', 'clients', haveAllMoved ? maxOf(timesMs) : null),
+    ...mark('rejoined', 'all', rejoinedMs),
+  ];
 }
 
 function latencyOf(operations: readonly Operation[]): LatencyPoint[] {
@@ -202,14 +217,6 @@ function throughputOf(operations: readonly Operation[], { faultMs, endMs }: Obse
     counts[bucket]!++;
   });
   return { bucketMs: BUCKET_MS, fromMs, acknowledged, failed };
-}
-
-function countErrors(operations: readonly Operation[]): Record<string, number> {
-  const counts: Record<string, number> = {};
-  for (const { outcome } of operations) {
-    if (outcome.kind === 'failed') counts[outcome.error] = (counts[outcome.error] ?? 0) + 1;
-  }
-  return counts;
 }
 
 function isAcknowledged({ outcome }: Operation): boolean {

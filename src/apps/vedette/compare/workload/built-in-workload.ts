@@ -7,13 +7,14 @@ import { dividesClients } from '../settings.js';
 import { CUT_OFF_SIDE, MAJORITY_SIDE } from '../trial/faults.js';
 import type { Load, TrialContext } from '../trial/load.js';
 import type { LoadReport } from '../trial/observation.js';
-import type { Operation, PendingCommand } from '../trial/operations.js';
+import type { Operation } from '../trial/operations.js';
 import { networkOf } from '../trial/trial-topology.js';
-import { ClusterClient } from './cluster-client.js';
+import { ClusterClient } from '../../../topologies/clients/cluster-client.js';
 import { measurePeakThroughput } from './peak-throughput.js';
-import { ProxyClient } from './proxy-client.js';
-import { SentinelClient } from './sentinel-client.js';
-import { keyOf, runsOf, Workload, type CommandResult, type WorkloadClient } from './workload.js';
+import { ProxyClient } from '../../../topologies/clients/proxy-client.js';
+import { SentinelClient } from '../../../topologies/clients/sentinel-client.js';
+import type { CommandResult, WorkloadClient } from '../../../topologies/clients/client-connection.js';
+import { keyOf, runsOf, Workload } from './workload.js';
 
 /** Discovery timings that are shorter than the defaults, as in a latency-sensitive service. */
 const DISCOVERY = { livenessPing: { intervalMs: 100, deadlineMs: 500 }, retryDelayMs: 20 };
@@ -68,11 +69,6 @@ export class BuiltInWorkload implements Load {
 
   chooseShard(): number {
     return 0;
-  }
-
-  /** The built-in clients time a command out quickly, except behind a proxy. */
-  pendingCommands(): readonly PendingCommand[] {
-    return [];
   }
 
   async finish(): Promise<LoadReport> {

@@ -3,7 +3,7 @@
  * has a reply. A trial itself sends at a fixed rate, which shows latencies but not this limit.
  */
 import type { Platform } from '../../../../base/platform/platform.js';
-import type { WorkloadClient } from './workload.js';
+import type { WorkloadClient } from '../../../topologies/clients/client-connection.js';
 
 /** The number of writes that each client keeps in flight, like a service with many concurrent requests. */
 const WRITES_IN_FLIGHT = 10;

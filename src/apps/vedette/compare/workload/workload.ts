@@ -4,18 +4,8 @@
  * figures would hide the outage (coordinated omission).
  */
 import type { Platform, Timer } from '../../../../base/platform/platform.js';
+import type { WorkloadClient } from '../../../topologies/clients/client-connection.js';
 import type { Operation, Outcome } from '../trial/operations.js';
-
-/** The outcome of a command: the server and its reply, or the code of an error. */
-export type CommandResult =
-  | { readonly kind: 'reply'; readonly server: string; readonly value: unknown }
-  | { readonly kind: 'error'; readonly error: string };
-
-/** One client with its connections. It tries each command once. */
-export interface WorkloadClient {
-  command(args: readonly [string, string, ...string[]], callback: (result: CommandResult) => void): void;
-  close(): void;
-}
 
 /** Interval between two checks for operations that are due. */
 const TICK_MS = 1;

@@ -7,9 +7,9 @@ import { createNodePlatform } from '../../../../../src/base/platform/node/index.
 import type { Platform } from '../../../../../src/base/platform/platform.js';
 import { budgetOf } from '../../../../../src/apps/vedette/compare/expected-outage.js';
 import { findEngines } from '../../../../../src/apps/vedette/compare/engines.js';
+import { reportOf } from '../../../../../src/apps/vedette/compare/report/report.js';
 import { identityOf } from '../../../../../src/apps/vedette/compare/topology-statistics.js';
 import { parseResults, resultsFileOf } from '../../../../../src/apps/vedette/compare/results-file.js';
-import { scorecardOf } from '../../../../../src/apps/vedette/compare/verdict/scorecard.js';
 import type { EngineName } from '../../../../../src/apps/vedette/option-values.js';
 import { exampleResults, resultsOf } from '../../../../support/comparison.js';
 import { needs } from '../../../../support/programs.js';
@@ -100,7 +100,12 @@ test("Valkey 9.1 is not expected to wait for Redis's election delay", async () =
 test('a report tells several stock engines apart, also when it is read from its file', async () => {
   const engines = await findEngines(withPath(redis, valkey), { engine: ['redis', 'valkey'] });
   const [column] = exampleResults().columns;
-  const written = resultsOf(engines.map((engine) => ({ ...column, ...identityOf(engine) })));
+  const written = resultsOf(
+    engines.map((engine) => ({
+      ...column,
+      ...identityOf({ mode: 'sentinel', engine, durability: null, electionDelay: null }),
+    })),
+  );
   const results = parseResults(JSON.stringify(resultsFileOf(written)));
-  expect(scorecardOf(results).topologies).toEqual(['Redis 8.8.0 Sentinel', 'Valkey 9.1.0 Sentinel']);
+  expect(reportOf(results).topologies).toEqual(['Redis 8.8.0 Sentinel', 'Valkey 9.1.0 Sentinel']);
 });

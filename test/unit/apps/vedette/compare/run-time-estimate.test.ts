@@ -16,7 +16,7 @@ function estimates(flags: Partial<CompareFlags>): number[] {
 }
 
 test('the estimate includes the time until sentinels make the old master a replica', () => {
-  const [sentinel, cluster] = estimates({});
+  const [sentinel, cluster] = estimates({ topology: ['sentinel', 'cluster'] });
   expect(sentinel).toBeGreaterThan(cluster);
 });
 

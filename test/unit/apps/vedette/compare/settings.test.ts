@@ -2,6 +2,11 @@
 import { expect, test } from 'vitest';
 import { budgetOf, totalOf } from '../../../../../src/apps/vedette/compare/expected-outage.js';
 import { settingsOf, type CompareFlags } from '../../../../../src/apps/vedette/compare/command.js';
+import {
+  electionDelayLines,
+  hasGuards,
+} from '../../../../../src/apps/vedette/compare/trial/configuration.js';
+import { DIRECTIVES } from '../../../../../src/base/config/directives/index.js';
 import { identityOf, nameOfColumn } from '../../../../../src/apps/vedette/compare/topology-statistics.js';
 import {
   columnsOf,
@@ -18,10 +23,15 @@ function settingsFor(flags: Partial<CompareFlags>): CompareSettings {
 const OWN = 'guarded Sentinel, guarded Cluster, vedette serve';
 
 test.each<[Partial<CompareFlags>, string]>([
-  [{}, `Sentinel, Cluster, fast Cluster, ${OWN}`],
+  [{}, 'Vedette Sentinel, Vedette Cluster, vedette serve'],
+  [
+    { engine: ['vedette', 'stock'] },
+    'Vedette Sentinel, Vedette Cluster, vedette serve, Redis Sentinel, Redis Cluster',
+  ],
+  [{ topology: ['cluster'], electionDelay: ['standard', 'fast'] }, 'Cluster, fast Cluster'],
   [{ exec: 'app' }, `Sentinel, Cluster, ${OWN}`],
-  [{ fault: ['kill', 'pause'], fast: true }, `Sentinel, Cluster, early Sentinel, early Cluster, ${OWN}`],
-  [{ guards: true, electionDelay: ['fast'] }, 'Sentinel, fast Cluster, vedette serve'],
+  [{ exec: 'app', fast: true }, `Sentinel, Cluster, early Sentinel, early Cluster, ${OWN}`],
+  [{ exec: 'app', guards: true, electionDelay: ['fast'] }, 'Sentinel, fast Cluster, vedette serve'],
   [
     { engine: ['stock'], proxy: true },
     'Redis Sentinel, proxied Redis Sentinel, Redis Cluster, proxied Redis Cluster',
@@ -30,14 +40,18 @@ test.each<[Partial<CompareFlags>, string]>([
     { engine: ['vedette', 'stock'], topology: ['sentinel', 'serve'] },
     'Sentinel, vedette serve, Redis Sentinel',
   ],
-  [{ durable: true }, 'plain Sentinel, durable Sentinel, plain Cluster, durable Cluster'],
+  [
+    { durable: true },
+    'plain Vedette Sentinel, durable Vedette Sentinel, plain Vedette Cluster, durable Vedette Cluster',
+  ],
 ])('the options %j give the columns %s', (flags, names) => {
   const columns = columnsOf(settingsFor(flags));
-  expect(columns.map((each) => nameOfColumn({ ...each, ...identityOf(each.engine) })).join(', ')).toBe(names);
+  expect(columns.map((each) => nameOfColumn(identityOf(each))).join(', ')).toBe(names);
 });
 
 test.each<[Partial<CompareFlags>, Partial<CompareSettings>]>([
-  [{}, { faults: ['kill'], trials: 10 }],
+  [{}, { faults: ['kill', 'restart', 'partition-master'], trials: 2 }],
+  [{ fault: ['kill'] }, { trials: 10 }],
   [{ exec: 'app' }, { faults: STANDARD_FAULTS, trials: 1 }],
   [
     { exec: 'app', topology: ['sentinel'] },
@@ -47,12 +61,29 @@ test.each<[Partial<CompareFlags>, Partial<CompareSettings>]>([
   expect(settingsFor(flags)).toMatchObject(expected);
 });
 
+test("a run without options leaves the guards and the election delay to the product's defaults", () => {
+  const settings = settingsFor({});
+  const [, cluster] = columnsOf(settings);
+  expect([hasGuards(cluster, settings), electionDelayLines(cluster)]).toEqual([undefined, []]);
+  expect(cluster.electionDelay).toBe(DIRECTIVES['cluster-election-delay'].defaultValue);
+});
+
+test('a stand-in for Redis has its election delay, and no guards', () => {
+  const settings = settingsFor({ exec: 'app' });
+  const [, cluster] = columnsOf(settings);
+  expect([cluster.defaults, cluster.electionDelay, hasGuards(cluster, settings)]).toEqual([
+    'redis',
+    'standard',
+    false,
+  ]);
+});
+
 test('--durable refuses stock servers, which have one mode only', () => {
   expect(() => settingsFor({ durable: true, engine: ['stock'] })).toThrow(/only one/);
 });
 
 test('the budget has the steps that the fault needs', () => {
-  const [sentinel, cluster, fast] = columnsOf(settingsFor({}));
+  const [sentinel, cluster, fast] = columnsOf(settingsFor({ electionDelay: ['standard', 'fast'] }));
   expect([cluster, fast].map((column) => totalOf(budgetOf(column, 'kill', 1000)).fromMs)).toEqual([
     1500, 1000,
   ]);

@@ -66,7 +66,7 @@ test('a write is not acknowledged if the server dies before the reply to its mar
   const { send, reply, tap, outcomes, traffic } = connection();
   send(encoded('SET a 1'));
   expect(reply('+OK\r\n')).toBe('');
-  expect(tap.pendingCommands()).toEqual([{ server: 'server', command: 'SET', sentMs: 0, isOperation: true }]);
+  expect(tap.link.pending).toMatchObject([{ kind: 'write', command: 'SET', sentMs: 0 }]);
   tap.close();
   expect(outcomes()).toEqual(['write NO_REPLY']);
   expect(traffic.writes[0].mayBeLost).toBe(false);
@@ -171,4 +171,11 @@ test.each(['SUBSCRIBE a b', 'CLIENT REPLY OFF'])(
 test('bytes that are no command reach the server, which refuses them', () => {
   const { send } = connection(0, 3);
   expect(send('*2\r\n$3\r\nGET\r\n+key\r\nmore')).toBe('*2\r\n$3\r\nGET\r\n+key\r\nmore');
+});
+
+test('a message is an operation of its connection, without a marker', () => {
+  const { send, reply, traffic, tap } = connection();
+  expect(send(encoded('PUBLISH news hello'))).toBe(encoded('PUBLISH news hello'));
+  reply(':0\r\n');
+  expect(traffic.operations).toMatchObject([{ kind: 'publish', keyPrefix: 'news', connection: tap.link.id }]);
 });

@@ -10,6 +10,7 @@ import {
   type ColumnResults,
   type CompareResults,
 } from '../../../../../../src/apps/vedette/compare/results.js';
+import { TELLING_FAULTS } from '../../../../../../src/apps/vedette/compare/settings.js';
 import { analyse } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
 import { scorecardOf } from '../../../../../../src/apps/vedette/compare/verdict/scorecard.js';
 import { runVedette } from '../../../../../../src/apps/vedette/program.js';
@@ -17,8 +18,8 @@ import {
   columnOf,
   exampleResults,
   observationOf,
-  OLD,
   programOf,
+  redraw,
   resultsOf,
   writesAround,
 } from '../../../../../support/comparison.js';
@@ -28,7 +29,7 @@ const good = analyse(observationOf('sentinel', { program: programOf() }));
 const stuck = analyse(
   observationOf('sentinel', {
     operations: writesAround(3100),
-    unanswered: [{ server: OLD, command: 'INCR', sentMs: 1000, isOperation: true }],
+    lag: { sinceMs: 0, stuck: { state: 'waiting', detail: 'INCR' } },
     program: programOf(),
     check: { exitStatus: 1, output: '</script> & \x07```' },
   }),
@@ -48,16 +49,6 @@ const SERVICE = resultsOf(
     changes: ['redis.conf: left out: loadmodule.'],
   },
 );
-
-async function redraw(results: object, ...flags: string[]) {
-  const platform = new VirtualWorld({ seed: 1 }).createProcess('tool');
-  platform.disk.writeFileSync('results.json', Buffer.from(JSON.stringify(results)));
-  platform.disk.makeDirectorySync('reports');
-  const terminal = new ScriptedTerminal(false);
-  const status = await runVedette(platform, terminal, ['compare', '--from', 'results.json', ...flags]);
-  const read = (file: string): string => platform.disk.readFileSync(file).toString();
-  return { status, read, output: Buffer.from(terminal.output, 'latin1').toString(), errors: terminal.errors };
-}
 
 describe('the verdict', () => {
   test('says which topologies survive all faults', () => {
@@ -79,6 +70,32 @@ describe('the verdict', () => {
     const [cell] = scorecardOf(resultsOf([columnOf('sentinel', [good, stuck, good])])).cells;
     expect(cell).toMatchObject({ status: 'fail', summary: 'stuck' });
     expect(cell.findings[0].evidence).toContain('1 of 3 trials');
+  });
+
+  test('of a cell leads with its largest loss, and has the total of all trials', () => {
+    const losing = (unreplicated: number, late: number) => ({
+      ...good,
+      writes: { ...good.writes, lost: unreplicated + late },
+      evidence: { ...good.evidence!, lost: { 'former-master': late, unreplicated } },
+    });
+    const [cell] = scorecardOf(
+      resultsOf([columnOf('sentinel', [losing(0, 3), losing(507, 0)])], { command: 'app' }),
+    ).cells;
+    expect(cell).toMatchObject({ status: 'fail', summary: '510\u00a0lost', lostWrites: 510 });
+    expect(cell.findings.map(({ evidence }) => evidence)).toEqual([
+      expect.stringMatching(/^510 writes were lost in 2 trials, 507 of which/),
+      expect.stringMatching(/^510 writes were lost in 2 trials, 3 of which/),
+    ]);
+  });
+
+  test('is neither a pass nor a failure while a connection has been idle', async () => {
+    const idle = analyse(
+      observationOf('sentinel', { program: programOf(), lag: { sinceMs: 0, idle: 'SET audit' } }),
+    );
+    const { status, output } = await redraw(
+      resultsOf([columnOf('sentinel', [good, idle])], { command: 'app' }),
+    );
+    expect([status, output]).toEqual([1, expect.stringMatching(/no result[^]*SET audit/)]);
   });
 
   test.each([
@@ -112,15 +129,52 @@ test.each<[string, CompareResults, string[], number]>([
   ['built-in clients beyond a given limit', exampleResults(), ['--max-lost', '2'], 2],
   ['built-in clients at a given limit', exampleResults(), ['--max-lost', '3'], 0],
 ])('the exit status for %s', async (_title, results, flags, status) => {
-  expect((await redraw(resultsFileOf(results), ...flags)).status).toBe(status);
+  const run = await redraw(
+    resultsFileOf(results),
+    ...flags,
+    '--json',
+    'new.json',
+    '--junit',
+    'a.xml',
+    '--markdown',
+    'a.md',
+  );
+  expect(run.status).toBe(status);
+  const rendered = [run.output, run.read('a.md'), run.read('a.xml'), run.read('new.json')];
+  expect(rendered.map((text) => /FAIL|<failure|"status": "fail"/.test(text))).toEqual(
+    rendered.map(() => status === 2),
+  );
 });
 
 describe('a report', () => {
   test('on the terminal has the verdict, the scorecard, the causes and the setup in that order', async () => {
-    const { output } = await redraw(resultsFileOf(SERVICE));
+    const { output } = await redraw(resultsFileOf(SERVICE), '--verbose');
     expect(output).toMatch(
-      /^Your service[^]*partition-master +FAIL +pass\n +stuck +1\.1 s[^]*7\.0 s \(default\)[^]*was stuck[^]*read timeout[^]*loadmodule/,
+      /^Your service[^]*partition-master +FAIL +pass\n +stuck +1\.1 s[^]*TCP_USER_TIMEOUT[^]*7\.0 s \(default\)[^]*was stuck[^]*read timeout[^]*loadmodule/,
     );
+  });
+
+  test('of a measurement fits one screen, and ends with the recommendation', async () => {
+    const columns = TELLING_FAULTS.flatMap((fault) => {
+      const [sentinel, cluster] = exampleResults().columns.map((each) => ({
+        ...each,
+        fault,
+        defaults: 'vedette' as const,
+      }));
+      return [sentinel, cluster, served(sentinel)];
+    });
+    const { output, status } = await redraw(resultsFileOf(resultsOf(columns)));
+    expect(status).toBe(0);
+    expect(output).toMatch(
+      /^ +Vedette Sentinel +Vedette Cluster +vedette serve\nkill +1\.1 s, 100% of keys +1\.8 s.*\n +3 lost/,
+    );
+    expect(output).toMatch(/--engine vedette,stock[^]*choose Vedette Sentinel to have the shortest pause/);
+    expect(output.split('\n').length).toBeLessThanOrEqual(24);
+  });
+
+  test('says that the times of a stand-in are not those of Redis', async () => {
+    const results = resultsOf([{ ...columnOf('sentinel', [good]), defaults: 'redis' }], { command: 'app' });
+    expect((await redraw(results)).output.replace(/\s+/g, ' ')).toContain("its times are not Redis's");
   });
 
   test('with many columns fits into 80 characters', async () => {
@@ -128,7 +182,7 @@ describe('a report', () => {
     const columns = variants.flatMap((variant) =>
       exampleResults().columns.map((column) => ({ ...column, variant })),
     );
-    const { output } = await redraw(resultsFileOf(resultsOf(columns)));
+    const { output } = await redraw(resultsFileOf(resultsOf(columns)), '--verbose');
     expect(output.match(/^promotions/gm)).toHaveLength(2);
     expect(output.split('\n').filter((line) => line.length > 80)).toEqual([]);
   });
@@ -205,14 +259,20 @@ describe('written results', () => {
   test('keep one entry of `columns` for each fault, mode and engine, and are read with all columns', () => {
     const file = resultsFileOf(SERVICE);
     expect(file.columns.map(({ variant }) => variant)).toEqual([undefined, undefined]);
-    expect(scorecardOf(parseResults(JSON.stringify(file))).topologies).toEqual(['Sentinel', 'vedette serve']);
+    expect(reportOf(parseResults(JSON.stringify(file))).topologies).toEqual(['Sentinel', 'vedette serve']);
   });
 
-  test('of releases before 0.6.0 are refused', () => {
+  test('are refused with the place of a missing figure', () => {
     const text = JSON.stringify(exampleResults(), (name, value: unknown) =>
-      name === 'evidence' ? undefined : value,
+      name === 'lost' ? undefined : value,
     );
-    expect(() => parseResults(text)).toThrow('Run the comparison again');
+    expect(() => parseResults(text)).toThrow('columns.0.trials.0.writes.lost');
+  });
+
+  test("of 0.7.0 count the old master's lost writes as its writes", () => {
+    const trial = { ...good, evidence: { ...good.evidence!, lost: { 'former-master': 328 } } };
+    const stored = { ...resultsOf([columnOf('sentinel', [trial])]), environment: { vedette: '0.7.0' } };
+    expect(parseResults(JSON.stringify(stored)).columns[0].trials[0].writes.onOldMaster).toBe(328);
   });
 
   test.each(['', '{}', 'null', '[1]', '{"schema":"vedette-compare/99"}'])(

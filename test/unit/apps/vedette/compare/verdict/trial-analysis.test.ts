@@ -61,8 +61,8 @@ describe('the time without writes', () => {
     const majority = analyse(observationOf('sentinel', { operations, measuredClients: new Set([0]) }));
     expect(all.windowMs).toBe(20);
     expect(majority.windowMs).toBe(1120);
-    // From the promotion, 1080 ms after the fault, to the end of the fault.
-    expect(majority.writes.onOldMaster).toBe(46);
+    // From the promotion, 1080 ms after the fault, to the end of the trial.
+    expect(majority.writes.onOldMaster).toBe(96);
     const sharded = writesAround(2100).map((write) => ({ ...write, shard: Number(write.number >= 250) }));
     const halves = analyse(observationOf('cluster', { operations: sharded }));
     expect(halves.otherKeysWindowMs).toBe(10);
@@ -122,6 +122,16 @@ describe('the figures', () => {
     expect(writes).toEqual({ acknowledged: 290, failed: 110, lost: 2, twice: 0, onOldMaster: 0 });
     expect(reads).toEqual({ answered: 1, failed: 0, stale: 1 });
     expect(errors).toEqual({ CLOSED: 110 });
+  });
+
+  test('of the keys affected count the writes of all shards that failed or waited during the pause', () => {
+    const operations = writesAround(2100).map((write, index, all) =>
+      index % 4 === 0 ? write : { ...write, shard: 1, outcome: all[0].outcome },
+    );
+    const shares = [observationOf('cluster'), observationOf('cluster', { operations })].map(
+      (seen) => analyse(seen).keysAffected,
+    );
+    expect(shares).toEqual([1, 0.25]);
   });
 
   test('of latencies begin at the scheduled time of an operation', () => {

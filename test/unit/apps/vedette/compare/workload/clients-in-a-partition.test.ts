@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { keySlot } from '../../../../../../src/base/resp/key-slot.js';
 import { unavailableMs } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
-import { ClusterClient } from '../../../../../../src/apps/vedette/compare/workload/cluster-client.js';
+import { ClusterClient } from '../../../../../../src/apps/topologies/clients/cluster-client.js';
 import { keyOf, Workload } from '../../../../../../src/apps/vedette/compare/workload/workload.js';
 import { ClusterWorld, PORT } from '../../../../../support/cluster-world.js';
 

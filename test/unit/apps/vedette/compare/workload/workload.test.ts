@@ -1,14 +1,12 @@
 /** Which writes count as acknowledged, and which reads as stale. */
 import { expect, test } from 'vitest';
 import { VirtualWorld } from '../../../../../../src/base/platform/virtual/index.js';
+import type {
+  CommandResult,
+  WorkloadClient,
+} from '../../../../../../src/apps/topologies/clients/client-connection.js';
 import { measurePeakThroughput } from '../../../../../../src/apps/vedette/compare/workload/peak-throughput.js';
-import {
-  runsOf,
-  valueOf,
-  Workload,
-  type CommandResult,
-  type WorkloadClient,
-} from '../../../../../../src/apps/vedette/compare/workload/workload.js';
+import { runsOf, valueOf, Workload } from '../../../../../../src/apps/vedette/compare/workload/workload.js';
 
 type Command = readonly [string, string, ...string[]];
 

@@ -2,11 +2,10 @@
  * A Sentinel client. It writes to the master that its process's discovery has found and verified, and looks the master up again when the
  * connection closes.
  */
-import type { ClientConnection } from '../../../../client/connection.js';
-import type { MasterDiscovery } from '../../../../client/master-discovery.js';
-import type { Platform, Timer } from '../../../../base/platform/platform.js';
-import { sendCommand } from './client-connection.js';
-import type { CommandResult, WorkloadClient } from './workload.js';
+import type { ClientConnection } from '../../../client/connection.js';
+import type { MasterDiscovery } from '../../../client/master-discovery.js';
+import type { Platform, Timer } from '../../../base/platform/platform.js';
+import { sendCommand, type CommandResult, type WorkloadClient } from './client-connection.js';
 
 const RETRY_DELAY_MS = 10;
 

@@ -1,10 +1,11 @@
 /** A client that knows only the address of the proxy. It has one connection, and no time limit for a command. */
-import type { HostAndPort } from '../../../../client/address.js';
-import { ClientConnection, type ClientPlatform } from '../../../../client/connection.js';
-import type { Credentials } from '../../../../client/credentials.js';
-import { PROXY } from '../trial/operations.js';
-import { sendCommand } from './client-connection.js';
-import type { CommandResult, WorkloadClient } from './workload.js';
+import type { HostAndPort } from '../../../client/address.js';
+import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
+import type { Credentials } from '../../../client/credentials.js';
+import { sendCommand, type CommandResult, type WorkloadClient } from './client-connection.js';
+
+/** Stands for the address of a server behind a proxy. */
+export const PROXY = 'proxy';
 
 export class ProxyClient implements WorkloadClient {
   private connection: ClientConnection | null = null;

@@ -9,7 +9,11 @@ import {
   type Outcome,
 } from '../../../../../../src/apps/vedette/compare/trial/operations.js';
 import { analyse } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
-import { findingsOf } from '../../../../../../src/apps/vedette/compare/verdict/failure-causes.js';
+import type { Stuck } from '../../../../../../src/apps/vedette/compare/results.js';
+import {
+  findingsOf,
+  judge as judgeTrial,
+} from '../../../../../../src/apps/vedette/compare/verdict/judgment.js';
 import {
   formatSettings,
   MEASURED_LIBRARIES,
@@ -43,63 +47,26 @@ function writes(outcomeAt: (ms: number) => Outcome | null, command = 'INCR'): Op
 
 const followed = writes((ms) => (ms < 2100 ? null : by(NEW)));
 const releasedByRepair = writes((ms) => (ms < REPAIR_MS ? null : by(NEW)));
-const waitingFor = (command: string) => [{ server: OLD, command, sentMs: FAULT_MS, isOperation: true }];
+const stuckIn = (state: Stuck['state']) => ({
+  operations: releasedByRepair,
+  lag: { sinceMs: 0, stuck: { state, detail: 'INCR' } },
+});
 const trialOf = (changes: Partial<Observation>) =>
   analyse(observationOf('sentinel', { operations: followed, program: programOf(), ...changes }));
-const judge = (changes: Partial<Observation>, limits: Limits = {}) =>
-  findingsOf(trialOf(changes), { ...LIMITS, ...limits });
+function judge(changes: Partial<Observation>, given: Limits = {}) {
+  const [trial, limits] = [trialOf(changes), { ...LIMITS, ...given }];
+  const column = columnOf('sentinel', [trial], changes.fault);
+  return findingsOf([judgeTrial(trial, column, limits)], column, limits);
+}
 const NO_FAILOVER = { events: [], operations: writes((ms) => (ms < 1500 ? null : by(OLD))) };
 
 test.each<[string, Partial<Observation>, string[], Limits?]>([
   ['follows the failover', {}, []],
-  [
-    'waits for the former master until the fault ends',
-    { operations: releasedByRepair, unanswered: waitingFor('INCR') },
-    ['stuck'],
-  ],
-  [
-    'asks for the master, and does not use it',
-    { operations: releasedByRepair, program: programOf({}, [2500]) },
-    ['stuck'],
-  ],
-  [
-    'asks only before the promotion',
-    { operations: releasedByRepair, program: programOf({}, [1500]) },
-    ['never-asked'],
-  ],
-  ['keeps writing to the former master', { operations: writes(() => by(OLD)) }, ['former-master']],
-  ['has one consumer that waits for ever', { unanswered: waitingFor('BRPOP') }, ['stuck']],
-  ['has abandoned a command, and sent it to the new master', { unanswered: waitingFor('INCR') }, []],
-  [
-    'has one writer that stays with the former master',
-    {
-      operations: [
-        ...followed,
-        ...writes((ms) => (ms < REPAIR_MS ? null : refusal(OLD, 'READONLY')), 'LPUSH'),
-      ],
-    },
-    ['former-master'],
-  ],
-  [
-    'is refused by the new master',
-    { operations: writes((ms) => (ms < REPAIR_MS ? refusal(NEW, 'NOREPLICAS') : by(NEW))) },
-    ['refused'],
-  ],
-  [
-    'has a producer that dies, and a consumer that follows',
-    { operations: [...followed, ...writes(() => null, 'LPUSH')] },
-    ['stuck'],
-  ],
-  [
-    'has a producer that dies of a restart',
-    {
-      ...NO_FAILOVER,
-      fault: 'restart',
-      restoredMs: 1500,
-      operations: [...NO_FAILOVER.operations, ...writes(() => null, 'LPUSH')],
-    },
-    ['stuck'],
-  ],
+  ['waits for the former master', stuckIn('waiting'), ['stuck']],
+  ['asks for the master, and does not use it', stuckIn('silent'), ['stuck']],
+  ['does not ask for the master', stuckIn('never-asked'), ['never-asked']],
+  ['keeps writing to the former master', stuckIn('former-master'), ['former-master']],
+  ['is refused by the new master', stuckIn('refused'), ['refused']],
   [
     'has sent a command only at its start',
     { operations: [...followed, ...writes(() => null, 'LPUSH').slice(0, 50)] },
@@ -152,28 +119,35 @@ test.each<[string, Partial<Observation>, string[], Limits?]>([
 
 test('the writes that a stuck program loses on the returned master belong to that cause', () => {
   const operations = writes((ms) => (ms < REPAIR_MS ? null : by(OLD)));
-  const findings = judge({ operations, unanswered: waitingFor('INCR'), lostWrites: [300, 301] });
-  expect(findings.map(({ cause }) => cause)).toEqual(['stuck', 'stuck']);
-  expect(findings[1].evidence).toMatch(/2 writes were lost that the former master had acknowledged/);
+  const findings = judge({ ...stuckIn('waiting'), operations, lostWrites: [300, 301] });
+  expect(findings.map(({ cause }) => cause)).toEqual(['stuck']);
+  expect(findings[0].evidence).toMatch(/2 writes were lost, which the former master had acknowledged/);
+  expect(trialOf({ operations, lostWrites: [300, 301] }).writes.onOldMaster).toBe(100);
 });
 
-test('a writer that dies is found beside another one with the same command', () => {
-  const to = (keyPrefix: string, all: Operation[]) => all.map((write) => ({ ...write, keyPrefix }));
-  const [finding] = judge({
-    operations: [
-      ...to('heartbeat', followed),
-      ...to(
-        'payments',
-        writes(() => null),
-      ),
-    ],
-  });
-  expect(finding).toMatchObject({ cause: 'stuck', evidence: expect.stringContaining('INCR payments') });
+test('a second promotion is reported, and gets the losses of the master that it has replaced', () => {
+  const { events } = observationOf('sentinel');
+  const again = {
+    ...events.find(({ event }) => event === 'promoted')!,
+    replica: '127.0.0.1:7002',
+    atMs: 2500,
+  };
+  const trial = trialOf({ events: [...events, again], lostWrites: [99, 220, 230] });
+  expect(trial.evidence!.lost).toEqual({ unreplicated: 1, 'second-promotion': 2 });
+  expect(judgeTrial(trial, columnOf('sentinel', [trial]), {}).notes).toEqual([
+    expect.stringContaining('2 promotions'),
+  ]);
+});
+
+test("the promotion of another shard's replica is not the failover of the faulted master", () => {
+  const events = observationOf('cluster').events.map((step) => ({ ...step, observer: 'node-5' }));
+  const { evidence, promotions } = analyse(observationOf('cluster', { events, failoverMs: null }));
+  expect([evidence!.hasNoMaster, promotions]).toEqual([true, 1]);
 });
 
 test('a write that was not sent again after the fault is named', () => {
   const once = { ...followed[0], command: 'SET', keyPrefix: 'audit' };
-  expect(trialOf({ operations: [once, ...followed] }).evidence.notRepeated).toEqual(['SET audit']);
+  expect(trialOf({ operations: [once, ...followed] }).evidence!.notRepeated).toEqual(['SET audit']);
 });
 
 test("a program's own interval is no pause", () => {
@@ -226,7 +200,7 @@ test.each<[string, Partial<Observation>, object]>([
     { power: 2 },
   ],
 ])('writes that are lost %s are attributed', (_title, changes, lost) => {
-  expect(trialOf(changes).evidence.lost).toEqual(lost);
+  expect(trialOf(changes).evidence!.lost).toEqual(lost);
 });
 
 test('a failure names the line that has caused it, and the reason why writes were not checked', () => {
@@ -246,8 +220,7 @@ describe('the settings of a library', () => {
     ['unknown', '1', 'sentinel', /^Give every connection a read timeout/],
   ] as const)('come first among the remedies for %s %s with %s', (name, version, mode, text) => {
     const trial = trialOf({
-      operations: releasedByRepair,
-      unanswered: waitingFor('INCR'),
+      ...stuckIn('waiting'),
       program: programOf({ libraries: [{ name, version }] }),
     });
     expect(remediesOf('stuck', columnOf(mode, [trial]), trial)[0]).toMatch(text);

@@ -2,14 +2,18 @@
  * A cluster client. It keeps the slot table and follows MOVED once. When a node does not reply or reports that the cluster is down, the
  * client requests the table again from any node.
  */
-import { formatAddress, parseAddress, type HostAndPort } from '../../../../client/address.js';
-import { ClientConnection } from '../../../../client/connection.js';
-import type { Credentials } from '../../../../client/credentials.js';
-import { ReplyError } from '../../../../client/reply.js';
-import { keySlot, SLOT_COUNT } from '../../../../base/resp/key-slot.js';
-import type { Platform, Timer } from '../../../../base/platform/platform.js';
-import { sendCommand, COMMAND_TIMEOUT_MS } from './client-connection.js';
-import type { CommandResult, WorkloadClient } from './workload.js';
+import { formatAddress, parseAddress, type HostAndPort } from '../../../client/address.js';
+import { ClientConnection } from '../../../client/connection.js';
+import type { Credentials } from '../../../client/credentials.js';
+import { ReplyError } from '../../../client/reply.js';
+import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
+import type { Platform, Timer } from '../../../base/platform/platform.js';
+import {
+  sendCommand,
+  COMMAND_TIMEOUT_MS,
+  type CommandResult,
+  type WorkloadClient,
+} from './client-connection.js';
 
 /** Interval between two requests for the slot table while errors occur. */
 const REFRESH_INTERVAL_MS = 25;

@@ -1,9 +1,19 @@
-/** Sends one command on a connection and reports the outcome. */
-import { formatAddress } from '../../../../client/address.js';
-import type { ClientConnection } from '../../../../client/connection.js';
-import { ClientError } from '../../../../client/errors.js';
-import { ReplyError, type Reply } from '../../../../client/reply.js';
-import type { CommandResult } from './workload.js';
+/** What the built-in clients of `vedette compare` and of the dashboard's load share. */
+import { formatAddress } from '../../../client/address.js';
+import type { ClientConnection } from '../../../client/connection.js';
+import { ClientError } from '../../../client/errors.js';
+import { ReplyError, type Reply } from '../../../client/reply.js';
+
+/** The outcome of a command: the server and its reply, or the code of an error. */
+export type CommandResult =
+  | { readonly kind: 'reply'; readonly server: string; readonly value: unknown }
+  | { readonly kind: 'error'; readonly error: string };
+
+/** One client with its connections. It tries each command once. */
+export interface WorkloadClient {
+  command(args: readonly [string, string, ...string[]], callback: (result: CommandResult) => void): void;
+  close(): void;
+}
 
 /** The built-in clients abandon a command after this time, as a typical service would. */
 export const COMMAND_TIMEOUT_MS = 500;
