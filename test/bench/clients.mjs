@@ -1,10 +1,10 @@
 /**
  * Runs each client library through a kill and a partition, and writes the table of docs/reference/clients.md.
  *
- * Usage: npm run bench -- clients [--only NAME] [--parallel 2] [--resume]
+ * Usage: npm run bench -- clients [--only 'NAME VERSION,...'] [--parallel 2] [--resume]
  *
- * Each cell is one trial of `vedette compare --exec`. It needs the clients of .ci/install, and gets Valkey GLIDE from npm.
- * --only prints the rows of one library instead. --resume reuses the trials of an earlier run that had the same settings.
+ * Each cell is one trial of `vedette compare --exec`. It needs the clients of .ci/install, and gets Valkey GLIDE from npm and redis-py from pip.
+ * --only measures the rows that begin so, and keeps the others. --resume reuses the trials of an earlier run that had the same settings.
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -90,19 +90,20 @@ async function glideAtMembers() {
 
 mkdirSync(DIRECTORY, { recursive: true });
 prepare(DIRECTORY);
-const rows = librariesIn(DIRECTORY)
-  .filter(({ name }) => flags.only === undefined || name === flags.only)
-  .flatMap((library) =>
-    Object.entries(library.topologies).flatMap(([topology, tuned]) =>
-      [null, ...(tuned === null ? [] : [tuned])].map((settings) => ({
-        library,
-        topology,
-        settings,
-        results: [],
-      })),
-    ),
-  );
-const waiting = rows.flatMap((row) => FAULTS.map((_, index) => ({ row, index })));
+const rows = librariesIn(DIRECTORY).flatMap((library) =>
+  Object.entries(library.topologies).flatMap(([topology, tuned]) =>
+    [null, ...(tuned === null ? [] : [tuned])].map((settings) => ({
+      library,
+      topology,
+      settings,
+      results: [],
+    })),
+  ),
+);
+const titleOf = ({ name, version }) => `${name} ${version.split('.', 2).join('.')}`;
+const isWanted = ({ library }) =>
+  flags.only?.split(',').some((start) => titleOf(library).startsWith(start)) ?? true;
+const waiting = rows.filter(isWanted).flatMap((row) => FAULTS.map((_, index) => ({ row, index })));
 await Promise.all(
   Array.from({ length: Number(flags.parallel) }, async () => {
     for (let next; (next = waiting.shift()) !== undefined;)
@@ -110,24 +111,32 @@ await Promise.all(
   }),
 );
 
+const page = readFileSync(PAGE, 'utf8');
+const lines = rows.flatMap(({ library, topology, settings, results }) => {
+  const shown = settings === null ? 'defaults' : `\`${formatSettings(settings)}\``;
+  const start = `| ${titleOf(library)} | ${TITLES[topology]} | ${shown} |`;
+  return results.length > 0
+    ? `${start} ${results.map(cellOf).join(' | ')} |`
+    : page.split('\n').filter((line) => line.startsWith(start));
+});
+const loads = rows.flatMap(({ results }) => results.map(({ load }) => load)).sort((a, b) => a - b);
 const table = [
   '| library | connects to | settings | kill | partition |',
   '|---|---|---|---|---|',
-  ...rows.map(({ library, topology, settings, results }) => {
-    const shown = settings === null ? 'defaults' : `\`${formatSettings(settings)}\``;
-    return `| ${library.name} ${library.version.split('.', 2).join('.')} | ${TITLES[topology]} | ${shown} | ${results.map(cellOf).join(' | ')} |`;
-  }),
+  ...lines,
 ].join('\n');
-if (flags.only === undefined) {
-  const loads = rows.flatMap(({ results }) => results.map(({ load }) => load)).sort((a, b) => a - b);
-  const text = [
-    table,
-    `Measured on ${availableParallelism()} cores, at a median load of ${loads[loads.length >> 1].toFixed(0)}.`,
-    `GLIDE's \`GlideClient\` with the addresses of three members: \`${await glideAtMembers()}\``,
-  ].join('\n\n');
-  const page = readFileSync(PAGE, 'utf8').replace(
+const footer =
+  flags.only === undefined
+    ? [
+        `Measured on ${availableParallelism()} cores, at a median load of ${loads[loads.length >> 1].toFixed(0)}.`,
+        `GLIDE's \`GlideClient\` with the addresses of three members: \`${await glideAtMembers()}\``,
+      ].join('\n\n')
+    : /^Measured on [^]*?(?=\n\n<!-- end)/m.exec(page)[0];
+console.log(table);
+writeFileSync(
+  PAGE,
+  page.replace(
     /(<!-- generated[^\n]*\n)[^]*(<!-- end)/,
-    (_, begin, end) => `${begin}\n${text}\n\n${end}`,
-  );
-  writeFileSync(PAGE, page);
-} else console.log(table);
+    (_, begin, end) => `${begin}\n${table}\n\n${footer}\n\n${end}`,
+  ),
+);

@@ -36,8 +36,15 @@ process.on('SIGTERM', () => (isStopped = true));
 export const CLI = join(ROOT, 'bin', 'vedette-cli');
 export const OWN_PROGRAM = `exec "${process.execPath}" program.cjs`;
 
-/** @param files further files in the working directory */
-export async function compareProgram(args: readonly string[], files: Readonly<Record<string, string>> = {}) {
+/**
+ * @param files further files in the working directory
+ * @param wrapper a command that runs its further arguments
+ */
+export async function compareProgram(
+  args: readonly string[],
+  files: Readonly<Record<string, string>> = {},
+  wrapper: readonly string[] = [],
+) {
   const directory = mkdtempSync(join(tmpdir(), 'vedette-program-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   for (const [name, text] of Object.entries({ 'program.cjs': PROGRAM, ...files }))
@@ -47,10 +54,19 @@ export async function compareProgram(args: readonly string[], files: Readonly<Re
     VEDETTE_MEMBERS: 'production.invalid',
     REDIS_URL: 'redis://production.invalid',
   };
-  const words = ['compare', '--trials', '1', '--json', 'results.json', ...args];
+  const [program, ...words] = [
+    ...wrapper,
+    VEDETTE,
+    'compare',
+    '--trials',
+    '1',
+    '--json',
+    'results.json',
+    ...args,
+  ];
   const read = (name: string): string => readFileSync(join(directory, name), 'utf8');
   return {
-    ...(await runProgram(VEDETTE, words, env, directory)),
+    ...(await runProgram(program, words, env, directory)),
     trial: () => parseResults(read('results.json')).columns[0].trials[0],
     cells: () => (JSON.parse(read('results.json')) as { scorecard: Scorecard }).scorecard.cells,
     own: () => JSON.parse(read('own.json')) as { lost: number; members: string; url: string },

@@ -54,7 +54,6 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
       const { topology } = await startTrialTopology(platform, column, {
         downAfterMs: 5000,
         overridesTimeouts: true,
-        hasTls: false,
       });
       onTestFinished(() => topology.close());
       for (const node of topology.members) {

@@ -126,7 +126,7 @@ export const PARTS = {
     ...within(
       'integration',
       'serve-group-library up-directory up-end up-serve up-tls tls-topologies cluster-topology durable-topologies topology-proxy',
-      'control-topologies compare-exec compare-faults compare-programs compare-remedies blocking-lines',
+      'control-topologies compare-exec compare-faults compare-mac compare-programs compare-remedies blocking-lines',
       'cli-timeout cluster-cli-data cluster-cli-fix cluster-cli-hidden-keys cluster-cli-moves',
     ),
     ...within('differential', 'cli-modes cli-redirections cli-terminal cluster-cli'),

@@ -19,8 +19,8 @@ export async function measureKills(flags, isWanted = () => true, openLoad = unde
   });
   const settings = { ...given, waitsForRejoin: false };
   const plan = (await planOf(platform, settings)).filter(({ column }) => isWanted(column));
-  const events = { onTrial: ({ column }, number) => console.error(`trial ${number}: ${column.mode}`) };
-  const { results, endedBy } = await runComparison(platform, settings, plan, events, openLoad);
+  const onTrial = ({ column }, number) => console.error(`trial ${number}: ${column.mode}`);
+  const { results, endedBy } = await runComparison(platform, settings, plan, onTrial, openLoad);
   if (endedBy !== null) throw endedBy;
   for (const { problem } of results.columns) if (problem !== undefined) throw new Error(problem);
   return results.columns;

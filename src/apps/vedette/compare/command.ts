@@ -107,7 +107,7 @@ function compareOptions(command: Command): Command {
     )
     .option(
       '--hold <time>',
-      'with --exec: how long the fault lasts after the failover while the program cannot write (default: 15s)',
+      'with --exec: the time that each connection gets to follow a failover (default: 15s)',
       millisecondsFrom(0),
     )
     .addOption(
@@ -233,7 +233,7 @@ export function settingsOf(flags: CompareFlags): Omit<CompareSettings, 'engines'
     electionDelays: electionDelay,
     comparesDurability: flags.durable ?? false,
     hasEarlyColumns: flags.fast ?? false,
-    hasTls: flags.tls ?? false,
+    tls: flags.tls ?? false,
     topologies: topology ?? [
       'sentinel',
       'cluster',
@@ -244,10 +244,10 @@ export function settingsOf(flags: CompareFlags): Omit<CompareSettings, 'engines'
       ...(flags.durable || flags.tls || !canServe ? [] : (['serve'] as const)),
     ],
     waitsForRejoin: !hasSeveral,
-    ...(flags.guards === true ? { hasGuards: true } : {}),
-    ...(masterName === undefined ? {} : { masterName }),
-    ...(command === undefined ? {} : { program: { command, holdMs } }),
-    ...(flags.check === undefined ? {} : { check: flags.check }),
+    guards: flags.guards,
+    masterName,
+    check: flags.check,
+    ...(command === undefined ? {} : { command, holdMs }),
   };
 }
 

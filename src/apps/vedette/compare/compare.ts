@@ -1,15 +1,11 @@
 /** `vedette compare`: runs the trials, and reports the results on the terminal and in files. */
-import { sum } from '../../../base/platform/arrays.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
-import { counted } from '../../../base/text/format.js';
+import { counted, formatDuration } from '../../../base/text/format.js';
 import { LabError } from '../../topologies/errors.js';
 import { printNotes } from '../configuration-flags.js';
 import type { OutputPrinter } from '../output-printer.js';
 import { statusOfSignal } from '../signals.js';
-import { wrapText } from '../text-layout.js';
-import { withoutSecrets } from './command-line-format.js';
-import { expectedTrialMs, formatEstimate } from './run-time-estimate.js';
 import { identityOf, nameOfColumn, triedOf } from './topology-statistics.js';
 import { requireWritable, writeOutputs, type Outputs } from './outputs.js';
 import { Progress } from './progress.js';
@@ -20,6 +16,10 @@ import type { CompareResults } from './results.js';
 import { planOf, runComparison } from './run.js';
 import type { CompareSettings, Limits } from './settings.js';
 import { Interrupted } from './trial/interruption.js';
+
+/** A trial takes about this long beside its failure timeout, and so much longer on average if it waits for the former master. */
+const TRIAL_MS = 8000;
+const REJOIN_MS = 4000;
 
 /** The command-line settings that do not concern the trials. */
 export interface Request {
@@ -50,23 +50,21 @@ export async function compare(
     );
   }
   printNotes(screen, [...new Set(settings.engines.flatMap(({ imported }) => imported?.notes ?? []))]);
-  const roundMs = planned.map(({ fault, column }) => expectedTrialMs(fault, column, settings));
-  const expectedMs = Array.from({ length: settings.trials }, () => roundMs).flat();
-  const announcement =
-    `${counted(expectedMs.length, 'trial')} of ${settings.faults.join(', ')}, about ${formatEstimate(sum(expectedMs))} in total. ` +
-    'Ctrl-C stops early and reports the completed trials.\n';
-  for (const line of wrapText(announcement)) screen.line(line);
-  const progress = new Progress(terminal, platform, expectedMs);
-  const run = await runComparison(platform, settings, plan, {
-    onTrial: ({ fault, column }, number) =>
-      progress.begin(`trial ${number}: ${nameOfColumn(identityOf(column))}, ${fault}`),
-    onTrialEnd: (isMade) => progress.finish(isMade),
-  }).finally(() => progress.end());
-  const { command, check } = run.results.settings;
-  const hidden = { command: command && withoutSecrets(command), check: check && withoutSecrets(check) };
+  const count = planned.length * settings.trials;
+  const trialMs = TRIAL_MS + 2 * settings.downAfterMs + (settings.waitsForRejoin ? REJOIN_MS : 0);
+  screen.line(
+    `${counted(count, 'trial')}, about ${formatDuration(count * trialMs)}. Ctrl-C stops early and reports the completed trials.\n`,
+  );
+  const progress = new Progress(terminal, platform, count, trialMs);
+  const run = await runComparison(platform, settings, plan, (cell, number) =>
+    progress.begin(
+      (number - 1) * planned.length + planned.indexOf(cell),
+      `trial ${number}: ${nameOfColumn(identityOf(cell.column))}, ${cell.fault}`,
+    ),
+  ).finally(() => progress.end());
   const results = {
     ...run.results,
-    settings: { ...run.results.settings, limits, commandLine, files, ...hidden },
+    settings: { ...run.results.settings, limits, commandLine, files },
   };
   const { endedBy } = run;
   const isEmpty = triedOf(results).length === 0;

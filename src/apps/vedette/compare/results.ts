@@ -8,28 +8,34 @@ import type { Durability, ElectionDelay, Fault, Limits, Mode, Variant } from './
 
 export const SCHEMA = 'vedette-compare/1';
 
+export interface RunSettings {
+  readonly faults: readonly Fault[];
+  /** The number of trials for each fault and column. */
+  readonly trials: number;
+  /** The value of down-after-milliseconds, and of cluster-node-timeout unless the user's files give that another one. */
+  readonly downAfterMs: number;
+  readonly nodeTimeoutMs?: number;
+  /** Operations per second, of all clients together. */
+  readonly rate: number;
+  readonly clients: number;
+  readonly tls: boolean;
+  /** Present with `--guards`. */
+  readonly guards?: boolean;
+  /** The command of `--exec`. With it `rate` and `clients` do not apply. */
+  readonly command?: string;
+  /** With `--exec`: the time that each connection gets to follow a failover. */
+  readonly holdMs?: number;
+  /** The command of `--check`. */
+  readonly check?: string;
+}
+
 export interface CompareResults {
   readonly schema: typeof SCHEMA;
   /** ISO 8601, UTC. */
   readonly startedAt: string;
-  readonly settings: {
+  readonly settings: RunSettings & {
     /** The first of `faults`. */
     readonly fault: Fault;
-    readonly faults: readonly Fault[];
-    readonly trials: number;
-    readonly downAfterMs: number;
-    readonly rate: number;
-    readonly clients: number;
-    readonly tls: boolean;
-    /** Present with `--guards`. */
-    readonly guards?: boolean;
-    /** The cluster's node timeout, present only if it differs from `downAfterMs`. */
-    readonly nodeTimeoutMs?: number;
-    /** The command of `--exec`. With it `rate` and `clients` do not apply. */
-    readonly command?: string;
-    readonly holdMs?: number;
-    /** The command of `--check`. */
-    readonly check?: string;
     readonly limits?: Limits;
     readonly commandLine?: string;
     /** The user's configuration files. */

@@ -6,6 +6,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
 import { canRelay } from '../../topologies/fault-network.js';
 import { VolatileDisk } from '../../topologies/volatile-disk.js';
+import { withoutSecrets } from './command-line-format.js';
 import { budgetOf } from './expected-outage.js';
 import { identityOf } from './topology-statistics.js';
 import { programLoads } from './program/program-workload.js';
@@ -20,7 +21,7 @@ import {
 } from './settings.js';
 import { changesOf, hasUnsyncedWrites } from './trial/configuration.js';
 import { needsNetwork } from './trial/faults.js';
-import { Interruption } from './trial/interruption.js';
+import { watchInterruption } from './trial/interruption.js';
 import type { OpenLoad, TrialContext } from './trial/load.js';
 import { runTrial, UnprovenFault } from './trial/trial.js';
 import { whyUnproven } from './verdict/fault-proof.js';
@@ -38,12 +39,6 @@ export interface PlannedCell {
   readonly skipped: string | null;
 }
 
-export interface CompareEvents {
-  onTrial?(cell: PlannedCell, number: number): void;
-  /** @param isMade false for a trial that was left out, because its topology does not work */
-  onTrialEnd?(isMade: boolean): void;
-}
-
 export interface ComparisonRun {
   /** The results of the complete trials. */
   readonly results: CompareResults;
@@ -53,20 +48,15 @@ export interface ComparisonRun {
 
 export async function planOf(platform: Platform, settings: CompareSettings): Promise<PlannedCell[]> {
   const columns = columnsOf(settings);
-  const needsDisk = (fault: Fault, column: Column): boolean => fault === 'power' && hasUnsyncedWrites(column);
-  const cells = settings.faults.flatMap((fault) => columns.map((column) => ({ fault, column })));
-  const noDisk = cells.some(({ fault, column }) => needsDisk(fault, column))
-    ? await whyNoDisk(platform)
-    : null;
-  const noRelays = canRelay(platform) ? null : 'cutting and delaying links needs Linux';
-  return cells.map(({ fault, column }) => ({
-    fault,
-    column,
-    skipped:
-      whySkipped(fault, column, settings) ??
-      (needsNetwork(fault) ? noRelays : null) ??
-      (needsDisk(fault, column) ? noDisk : null),
-  }));
+  const needsDisk = settings.faults.includes('power') && columns.some(hasUnsyncedWrites);
+  const noDisk = needsDisk ? await whyNoDisk(platform) : null;
+  const whyImpossible = (fault: Fault, column: Column): string | null => {
+    if (needsNetwork(fault) && !canRelay(platform)) return 'cutting and delaying links needs Linux';
+    return fault === 'power' && hasUnsyncedWrites(column) ? noDisk : whySkipped(fault, column, settings);
+  };
+  return settings.faults.flatMap((fault) =>
+    columns.map((column) => ({ fault, column, skipped: whyImpossible(fault, column) })),
+  );
 }
 
 async function whyNoDisk(platform: Platform): Promise<string | null> {
@@ -113,66 +103,50 @@ export async function runComparison(
   platform: Platform,
   settings: CompareSettings,
   plan: readonly PlannedCell[],
-  events: CompareEvents = {},
-  openLoad: OpenLoad = settings.program === undefined
+  onTrial: (cell: PlannedCell, number: number) => void = () => undefined,
+  openLoad: OpenLoad = settings.command === undefined
     ? (context) => new BuiltInWorkload(context)
-    : programLoads(settings.program),
+    : programLoads(),
 ): Promise<ComparisonRun> {
   const { processes } = platform;
   const startedAt = new Date(platform.clock.nowMs()).toISOString();
   const machine = processes.machineLoad?.();
   let highestLoad = machine?.loadAverage ?? 0;
   const cells = plan.map((cell): RunningCell => ({ ...cell, trials: [], version: null }));
-  /** A topology that does not start, or that the program does not support, is tried once. */
-  const hopeless = new Map<Column, string>();
-  const interruption = new Interruption(platform);
+  const { interruption, stop } = watchInterruption(platform);
   let endedBy: Error | null = null;
   try {
     for (let number = 1; number <= settings.trials; number++) {
-      for (const cell of cells.filter(({ skipped }) => skipped === null)) {
-        const { fault, column } = cell;
-        interruption.check();
-        const known = hopeless.get(column);
-        if (known === undefined) {
-          events.onTrial?.(cell, number);
-          await addTrial(cell, { platform, fault, column, settings, interruption }, openLoad).catch(
-            (error: unknown) => {
-              if (!(error instanceof LabError)) throw error;
-              cell.problem = error.message;
-              if (cells.every((each) => each.column !== column || each.version === null))
-                hopeless.set(column, error.message);
-            },
-          );
-        } else cell.problem = known;
+      for (const [index, cell] of cells.entries()) {
+        interruption.throwIfAborted();
+        const { fault, column, skipped } = cell;
+        const siblings = cells.filter((each) => each.column === column && each.skipped === null);
+        if (skipped !== null || (cell.problem !== undefined && cell.trials.length === 0)) continue;
+        onTrial(plan[index], number);
+        try {
+          await addTrial(cell, { platform, fault, column, settings, interruption }, openLoad);
+        } catch (error) {
+          if (!(error instanceof LabError)) throw error;
+          // A topology that does not start, or that the program does not support, is tried once.
+          const isHopeless = siblings.every(({ version }) => version === null);
+          for (const each of isHopeless ? siblings : [cell]) each.problem = error.message;
+        }
         highestLoad = Math.max(highestLoad, processes.machineLoad?.().loadAverage ?? 0);
-        events.onTrialEnd?.(known === undefined);
       }
     }
   } catch (error) {
     // Trials take minutes, so the complete ones are still reported.
     endedBy = error as Error;
   } finally {
-    interruption.stop();
+    stop();
   }
-  const { faults, trials, downAfterMs, nodeTimeoutMs, rate, clients, hasTls, program, check } = settings;
+  const { faults, trials, downAfterMs, nodeTimeoutMs, rate, clients, tls, guards, holdMs } = settings;
+  const stored = { faults, trials, downAfterMs, nodeTimeoutMs, rate, clients, tls, guards, holdMs };
+  const [command, check] = [settings.command, settings.check].map((text) => text && withoutSecrets(text));
   const results: CompareResults = {
     schema: SCHEMA,
     startedAt,
-    settings: {
-      fault: faults[0],
-      faults,
-      trials,
-      downAfterMs,
-      rate,
-      clients,
-      tls: hasTls,
-      ...(settings.hasGuards === true ? { guards: true } : {}),
-      nodeTimeoutMs,
-      command: program?.command,
-      holdMs: program?.holdMs,
-      check,
-      changes: changesOf(settings),
-    },
+    settings: { fault: faults[0], ...stored, command, check, changes: changesOf(settings) },
     environment: {
       vedette: VEDETTE_VERSION,
       operatingSystem: processes.operatingSystem,

@@ -4,7 +4,7 @@ import { lastValue } from '../../topologies/imported/imported-logins.js';
 import type { ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
 import type { Product } from '../../topologies/stock-executables.js';
-import type { ColumnIdentity } from './results.js';
+import type { ColumnIdentity, RunSettings } from './results.js';
 
 export type Mode = 'sentinel' | 'cluster';
 
@@ -67,26 +67,9 @@ export interface Limits {
   readonly maxRepeated?: number;
 }
 
-/** The user's program, as the client of each trial. */
-export interface Program {
-  readonly command: string;
-  /** How long a fault lasts after the failover while the program has no successful write. */
-  readonly holdMs: number;
-}
-
-export interface CompareSettings {
-  readonly faults: readonly Fault[];
-  /** The number of trials for each fault and column. */
-  readonly trials: number;
-  /** Value of down-after-milliseconds and of cluster-node-timeout. */
-  readonly downAfterMs: number;
-  /** Only if the user's files give cluster-node-timeout another value. */
-  readonly nodeTimeoutMs?: number;
+export interface CompareSettings extends RunSettings {
   /** Whether `--down-after` was given. Without it `vedette serve` has its own timeouts. */
   readonly overridesTimeouts: boolean;
-  /** Operations per second, of all clients together. */
-  readonly rate: number;
-  readonly clients: number;
   readonly engines: readonly NamedEngine[];
   /** Vedette's Sentinel and Cluster have the product's defaults, instead of standing in for Redis. */
   readonly hasShippedDefaults: boolean;
@@ -95,15 +78,8 @@ export interface CompareSettings {
   /** Compare both modes of {@link Durability}, each with Sentinel and in a cluster. */
   readonly comparesDurability: boolean;
   readonly hasEarlyColumns: boolean;
-  readonly hasTls: boolean;
-  /** Vedette's members keep `data-loss-guards` on. Default: only durable ones do. */
-  readonly hasGuards?: boolean;
   readonly topologies: readonly TopologyName[];
   readonly masterName?: string;
-  /** Default: the built-in clients. */
-  readonly program?: Program;
-  /** The user's command that examines the data after each trial. */
-  readonly check?: string;
   /** Each trial lasts until the former master is a replica, even if no client uses it. Under Sentinel that doubles its time. */
   readonly waitsForRejoin: boolean;
 }
@@ -134,7 +110,7 @@ export function usualElectionDelay({ imported }: NamedEngine, isShipped: boolean
 type Kind = Pick<Column, 'mode' | 'electionDelay' | 'hasUsualDelay' | 'variant'>;
 
 function kindsOf(engine: NamedEngine, settings: CompareSettings): Kind[] {
-  const { electionDelays, hasEarlyColumns, hasShippedDefaults, hasGuards = false } = settings;
+  const { electionDelays, hasEarlyColumns, hasShippedDefaults, guards = false } = settings;
   const sentinel = { mode: 'sentinel', electionDelay: null } as const;
   const cluster = (electionDelay: ElectionDelay) => ({ mode: 'cluster', electionDelay }) as const;
   if (engine.name === 'stock')
@@ -148,7 +124,7 @@ function kindsOf(engine: NamedEngine, settings: CompareSettings): Kind[] {
     kinds.map((kind) => ({ ...kind, variant }));
   return [
     sentinel,
-    ...(electionDelays?.map(cluster) ?? [usual(hasShippedDefaults || hasGuards)]),
+    ...(electionDelays?.map(cluster) ?? [usual(hasShippedDefaults || guards)]),
     ...as('early', hasEarlyColumns ? fast : []),
     ...as('proxied', fast),
     ...as('guarded', [sentinel, usual(true)]),
@@ -162,7 +138,7 @@ export function columnsOf(settings: CompareSettings): Column[] {
   const withDefaults = (column: Column): Column => {
     if (column.engine.name === 'stock') return column;
     if (settings.hasShippedDefaults) return { ...column, defaults: 'vedette' };
-    return settings.hasGuards === true || isGuarded(column) ? column : { ...column, defaults: 'redis' };
+    return settings.guards === true || isGuarded(column) ? column : { ...column, defaults: 'redis' };
   };
   return settings.engines.flatMap((engine) =>
     kindsOf(engine, settings)
@@ -211,11 +187,11 @@ export function dividesClients(fault: Fault): boolean {
 export function whySkipped(
   fault: Fault,
   { mode, variant }: Pick<Column, 'mode' | 'variant'>,
-  { program, hasTls }: Pick<CompareSettings, 'program' | 'hasTls'>,
+  { command, tls }: RunSettings,
 ): string | null {
-  if (variant === 'proxied' && dividesClients(fault) && program === undefined)
+  if (variant === 'proxied' && dividesClients(fault) && command === undefined)
     return 'the fault divides the clients, and they share one proxy';
-  if (variant === 'served' && hasTls) return '--tls does not apply to vedette serve';
+  if (variant === 'served' && tls) return '--tls does not apply to vedette serve';
   if (fault !== 'sentinel-kill') return null;
   if (variant === 'served') return 'vedette serve has no separate sentinels';
   return mode === 'cluster' ? 'a cluster has no sentinels: its masters watch each other' : null;

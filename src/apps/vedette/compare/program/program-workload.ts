@@ -7,7 +7,7 @@ import { FaultNetwork } from '../../../topologies/fault-network.js';
 import { findBlockingLines } from '../../../topologies/imported/config-line-diagnosis.js';
 import type { Member } from '../../../topologies/member.js';
 import { defaultLimitMs } from '../../../topologies/wait.js';
-import { topologyOf, type Program } from '../settings.js';
+import { topologyOf } from '../settings.js';
 import { MAJORITY_SIDE, HARNESS_SIDE } from '../trial/faults.js';
 import type { Load, OpenLoad, TrialContext } from '../trial/load.js';
 import type { LoadReport } from '../trial/observation.js';
@@ -30,9 +30,9 @@ const CHECK_INTERVAL_MS = 20;
 const OVERDUE_MS = 5000;
 
 /** The loads of one run share what they learn about the program's time to start. */
-export function programLoads(program: Program): OpenLoad {
+export function programLoads(): OpenLoad {
   const startsMs: number[] = [];
-  return (context) => new ProgramLoad(context, program, startsMs);
+  return (context) => new ProgramLoad(context, startsMs);
 }
 
 class ProgramLoad implements Load {
@@ -48,7 +48,6 @@ class ProgramLoad implements Load {
 
   constructor(
     private readonly context: TrialContext,
-    private readonly program: Program,
     private readonly startsMs: number[],
   ) {
     const { platform, subject } = context;
@@ -69,7 +68,7 @@ class ProgramLoad implements Load {
   }
 
   get holdMs(): number {
-    return this.program.holdMs;
+    return this.context.settings.holdMs!;
   }
 
   get hasEnded(): boolean {
@@ -78,15 +77,15 @@ class ProgramLoad implements Load {
 
   async start(): Promise<void> {
     const { startsMs } = this;
-    const { platform, fault, subject, interruption } = this.context;
+    const { platform, fault, settings, subject, interruption } = this.context;
     const { clock, timers } = platform;
     await this.tapConnections();
     const given = Object.entries({ ...subject.variables(subject.masters[0]!), VEDETTE_FAULT: fault });
     const variables = Object.fromEntries(
       given.map(([name, value]) => [name, name.includes('PASSWORD') ? value : this.ports.translate(value)]),
     );
-    interruption.check();
-    this.running = new RunningProgram(platform, this.program.command, variables, subject.topology);
+    interruption.throwIfAborted();
+    this.running = new RunningProgram(platform, settings.command!, variables, subject.topology);
     const usualMs = defaultLimitMs(platform);
     const limitMs =
       startsMs.length === 0
@@ -94,7 +93,7 @@ class ProgramLoad implements Load {
         : Math.max(usualMs, LATER_START_FACTOR * maxOf(startsMs));
     const startMs = clock.monotonicMs();
     while (!this.operations.some((operation) => writtenTo(operation) !== null)) {
-      interruption.check();
+      interruption.throwIfAborted();
       if (this.hasEnded || clock.monotonicMs() - startMs > limitMs) {
         const errors = [...this.traffic.errorReplies.keys()].join(' ');
         const { sources } = this.context.column.engine.imported ?? {};

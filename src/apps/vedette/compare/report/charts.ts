@@ -1,8 +1,8 @@
 /** The charts of one fault, as plain data for Chart.js. Pure. */
 import type { ChartConfiguration, ChartDataset } from 'chart.js';
 import { maxOf, sum } from '../../../../base/platform/arrays.js';
-import { firstOf, median, nameOfColumn } from '../topology-statistics.js';
-import type { ColumnResults, TrialResult } from '../results.js';
+import { firstOf, nameOfColumn } from '../topology-statistics.js';
+import type { Throughput, TrialResult } from '../results.js';
 import type { Row } from './report.js';
 
 export interface ReportChart {
@@ -46,12 +46,18 @@ const common = {
   plugins: { legend: { align: 'start', labels: { boxWidth: 12, boxHeight: 12 } } },
 } as const;
 
-export function chartsOf(row: Row): ReportChart[] {
-  return [timeline(row), throughput(row)];
+/** Both show the trial with the longest outage of each topology. */
+export function chartsOf({ fault, measured }: Row): ReportChart[] {
+  const longest = measured.map(({ trials }) => trials.reduce((a, b) => (outageMs(b) > outageMs(a) ? b : a)));
+  const which = measured.some(({ trials }) => trials.length > 1) ? ', in the longest trial' : '';
+  const names = measured.map(nameOfColumn);
+  return Object.entries({ timeline, throughput }).map(([kind, draw]) => {
+    const { caption, ...chart } = draw(names, longest);
+    return { ...chart, id: `${kind}-${fault}`, caption: caption + which };
+  });
 }
 
-function timeline({ fault, measured }: Row): ReportChart {
-  const longest = measured.map(({ trials }) => trials.reduce((a, b) => (outageMs(b) > outageMs(a) ? b : a)));
+function timeline(labels: string[], longest: readonly TrialResult[]): Omit<ReportChart, 'id'> {
   const datasets = SEGMENTS.map(([label, backgroundColor, spanOf]): ChartDataset<'bar', unknown[]> => ({
     label,
     data: longest.map((trial) => spanOf(trial)?.map((ms) => ms / 1000) ?? null),
@@ -59,15 +65,11 @@ function timeline({ fault, measured }: Row): ReportChart {
     grouped: false,
   }));
   return {
-    id: `timeline-${fault}`,
-    caption: `Who took how long${measured.some(({ trials }) => trials.length > 1) ? ', in the longest trial' : ''}`,
-    heightPx: SURROUNDINGS_HEIGHT_PX + measured.length * ROW_HEIGHT_PX,
+    caption: 'Who took how long',
+    heightPx: SURROUNDINGS_HEIGHT_PX + labels.length * ROW_HEIGHT_PX,
     config: {
       type: 'bar',
-      data: {
-        labels: measured.map(nameOfColumn),
-        datasets: datasets.filter(({ data }) => data.some((each) => each !== null)),
-      },
+      data: { labels, datasets: datasets.filter(({ data }) => data.some((each) => each !== null)) },
       options: {
         ...common,
         indexAxis: 'y',
@@ -105,13 +107,13 @@ function outageMs(trial: TrialResult): number {
   return clientSpan(trial)?.[1] ?? trial.windowMs ?? Infinity;
 }
 
-function throughput({ fault, measured }: Row): ReportChart {
-  const stepMs = stepMsOf(measured);
-  const datasets = measured.map((column, index): ChartDataset<'line', unknown[]> => {
+function throughput(labels: string[], longest: readonly TrialResult[]): Omit<ReportChart, 'id'> {
+  const stepMs = maxOf(longest.map((trial) => stepMsOf(trial.throughput)));
+  const datasets = longest.map((trial, index): ChartDataset<'line', unknown[]> => {
     const color = COLUMN_COLORS[index % COLUMN_COLORS.length]!;
     return {
-      label: nameOfColumn(column),
-      data: ratesOf(column.trials, stepMs),
+      label: labels[index],
+      data: ratesOf(trial.throughput, stepMs),
       borderColor: color,
       backgroundColor: color,
       borderWidth: 2,
@@ -120,7 +122,6 @@ function throughput({ fault, measured }: Row): ReportChart {
     };
   });
   return {
-    id: `throughput-${fault}`,
     caption: `Acknowledged operations per second, in steps of ${stepMs} ms`,
     heightPx: 240,
     config: {
@@ -136,34 +137,27 @@ function throughput({ fault, measured }: Row): ReportChart {
 }
 
 /** The shortest step that has enough operations at the rate before the fault. */
-export function stepMsOf(columns: readonly ColumnResults[]): number {
-  const all = columns.flatMap(({ trials }) => trials.map((trial) => trial.throughput));
-  const perMs = all.map(
-    ({ acknowledged, fromMs, bucketMs }) =>
-      sum(acknowledged.slice(0, -fromMs / bucketMs)) / Math.max(bucketMs, -fromMs),
-  );
-  const maxMs = maxOf(all.map(({ acknowledged, bucketMs }) => acknowledged.length * bucketMs));
-  const isReadable = (ms: number): boolean =>
-    ms * (median(perMs) ?? 0) >= MIN_OPERATIONS_PER_STEP && ms * MAX_STEPS >= maxMs;
-  return STEPS_MS.find(isReadable) ?? maxOf(STEPS_MS);
+export function stepMsOf({ acknowledged, fromMs, bucketMs }: Throughput): number {
+  const perMs = sum(acknowledged.slice(0, -fromMs / bucketMs)) / Math.max(bucketMs, -fromMs);
+  const minMs = Math.max(MIN_OPERATIONS_PER_STEP / perMs, (acknowledged.length * bucketMs) / MAX_STEPS);
+  return STEPS_MS.find((ms) => ms >= minMs) ?? maxOf(STEPS_MS);
 }
 
-/** The median rate in each whole step that at least half of the trials have, at the middle of the step, in seconds. */
-export function ratesOf(trials: readonly TrialResult[], stepMs: number): { x: number; y: number }[] {
-  const byStep = new Map<number, number[]>();
-  for (const { throughput } of trials) {
-    const { acknowledged, fromMs, bucketMs } = throughput;
-    const size = stepMs / bucketMs;
-    for (let atMs = -BEFORE_FAULT_MS; ; atMs += stepMs) {
-      const first = (atMs - fromMs) / bucketMs;
-      // The trial has ended within its last bucket.
-      if (first + size >= acknowledged.length) break;
-      if (first >= 0)
-        byStep.getOrInsert(atMs, []).push((sum(acknowledged.slice(first, first + size)) * 1000) / stepMs);
-    }
-  }
-  return [...byStep]
-    .filter(([, rates]) => rates.length * 2 >= trials.length)
-    .map(([atMs, rates]) => ({ x: (atMs + stepMs / 2) / 1000, y: median(rates)! }))
-    .sort((a, b) => a.x - b.x);
+/** The rate in each whole step, at the middle of the step, in seconds. The trial has ended within its last bucket. */
+export function ratesOf(
+  { acknowledged, fromMs, bucketMs }: Throughput,
+  stepMs: number,
+): { x: number; y: number }[] {
+  const size = stepMs / bucketMs;
+  const rates = [];
+  for (
+    let at = Math.max(0, (-BEFORE_FAULT_MS - fromMs) / bucketMs);
+    at + size < acknowledged.length;
+    at += size
+  )
+    rates.push({
+      x: (fromMs + at * bucketMs + stepMs / 2) / 1000,
+      y: (sum(acknowledged.slice(at, at + size)) * 1000) / stepMs,
+    });
+  return rates;
 }

@@ -14,14 +14,14 @@ import { columnsOf, usualElectionDelay, type Column, type CompareSettings } from
 /** Null if the user gave no configuration files. */
 export function configurationOf(
   { engine: { imported }, variant }: Column,
-  { program }: Pick<CompareSettings, 'program'>,
+  { command }: Pick<CompareSettings, 'command'>,
 ): ImportedConfiguration | null {
   if (imported === undefined) return null;
   const isKept = ([name]: LineArgs): boolean => variant !== 'guarded' || name !== GUARDS;
   const serverLines = imported.serverLines.filter(isKept);
   return {
     ...imported,
-    serverLines: program === undefined ? serverLines : allowingMarkers(serverLines),
+    serverLines: command === undefined ? serverLines : allowingMarkers(serverLines),
     sentinelLines: imported.sentinelLines.filter(isKept),
   };
 }
@@ -35,9 +35,9 @@ function allowingMarkers(lines: readonly LineArgs[]): LineArgs[] {
 /** Undefined leaves the decision to the product's default. */
 export function hasGuards(
   { variant, defaults }: Column,
-  settings: Pick<CompareSettings, 'hasGuards'>,
+  settings: Pick<CompareSettings, 'guards'>,
 ): boolean | undefined {
-  if (variant === 'guarded' || settings.hasGuards === true) return true;
+  if (variant === 'guarded' || settings.guards === true) return true;
   return defaults === 'vedette' ? undefined : false;
 }
 
@@ -56,7 +56,7 @@ export function hasUnsyncedWrites({ engine: { imported }, variant }: Column): bo
 
 /** Sentences that describe how the members' configuration differs from the user's files; empty without files. */
 export function changesOf(settings: CompareSettings): string[] {
-  const { overridesTimeouts, downAfterMs, nodeTimeoutMs = downAfterMs, program } = settings;
+  const { overridesTimeouts, downAfterMs, nodeTimeoutMs = downAfterMs, command } = settings;
   const columns = columnsOf(settings);
   const imported = columns[0].engine.imported;
   if (imported === undefined) return [];
@@ -70,7 +70,7 @@ export function changesOf(settings: CompareSettings): string[] {
     [lacks('save'), 'Without a save line, Sentinel and Cluster servers take no snapshots.'],
     [lacks('repl-diskless-sync-delay'), 'repl-diskless-sync-delay is 0.'],
     [true, `Each server and sentinel gets the user ${CONTROL_USER}, with a random password.`],
-    [program !== undefined, `Every user may send SETBIT for the keys ${MARKER_PREFIX}*.`],
+    [command !== undefined, `Every user may send SETBIT for the keys ${MARKER_PREFIX}*.`],
   ];
   const all = [
     ...columns.flatMap(({ engine }) => engine.imported?.notes ?? []),

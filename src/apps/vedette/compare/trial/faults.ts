@@ -6,7 +6,6 @@ import { running } from '../../../topologies/control/roles.js';
 import type { TopologyControl } from '../../../topologies/control/topology-control.js';
 import type { Member } from '../../../topologies/member.js';
 import type { VolatileDisk } from '../../../topologies/volatile-disk.js';
-import type { Interruption } from './interruption.js';
 import type { Fault } from '../settings.js';
 
 /** The sides of a partition on which clients can be: with the majority of the members, or on the side that a fault cuts off. */
@@ -16,7 +15,7 @@ export const CUT_OFF_SIDE = 'clients-cut-off';
 export const HARNESS_SIDE = 'compare';
 
 /** How often a flapping master is cut off. */
-export const FLAPS = 5;
+const FLAPS = 5;
 /** The length of a cut, as a fraction of the timeout. The cuts are shorter than the timeout, so no failover is expected. */
 const FLAP_CUT_SHARE = 0.6;
 const FLAP_OPEN_SHARE = 0.4;
@@ -42,7 +41,7 @@ export interface FaultContext {
   readonly timeoutMs: number;
   /** The disk of the members, if it can lose power. */
   readonly disk: VolatileDisk | null;
-  readonly interruption: Interruption;
+  readonly interruption: AbortSignal;
 }
 
 /** Begins the fault immediately, because the caller records the time. A restart, a flap and a power failure also end by themselves. */
@@ -63,7 +62,7 @@ export async function injectFault(fault: Fault, context: FaultContext): Promise<
       return control.pause(master);
     case 'restart':
       await control.kill(master);
-      interruption.check();
+      interruption.throwIfAborted();
       return control.restart(master);
     case 'replica-kill':
       return control.kill(running(await control.roles.replicasOf(master))[0]!);
@@ -82,7 +81,7 @@ export async function injectFault(fault: Fault, context: FaultContext): Promise<
     case 'power':
       await Promise.all(members.map((member) => control.kill(member)));
       await disk?.cutPower();
-      interruption.check();
+      interruption.throwIfAborted();
       await Promise.all(members.map((member) => control.restart(member)));
   }
 }
@@ -91,7 +90,7 @@ export async function injectFault(fault: Fault, context: FaultContext): Promise<
 export async function endFault({ control, interruption }: FaultContext): Promise<void> {
   if (control.hasLinks) control.heal();
   for (const member of control.topology.members) {
-    interruption.check();
+    interruption.throwIfAborted();
     await control.revive(member);
   }
 }

@@ -10,34 +10,17 @@ export class Interrupted extends Error {
   }
 }
 
-export class Interruption {
-  private interrupted: Interrupted | null = null;
-  private readonly signalled: Promise<never>;
-  private stopListening: () => void = () => undefined;
+/** The signal is aborted with {@link Interrupted}. `stop` restores the default effect of the system's signals. */
+export function watchInterruption(platform: Platform): { interruption: AbortSignal; stop: () => void } {
+  const controller = new AbortController();
+  const stop = onTerminationSignal(platform, (signal) => controller.abort(new Interrupted(signal)));
+  return { interruption: controller.signal, stop };
+}
 
-  constructor(platform: Pick<Platform, 'processes'>) {
-    this.signalled = new Promise((_, reject) => {
-      this.stopListening = onTerminationSignal(platform, (signal) => {
-        this.interrupted ??= new Interrupted(signal);
-        reject(this.interrupted);
-      });
-    });
-    // Between two trials no code awaits this promise. `check` reports the signal then.
-    this.signalled.catch(() => undefined);
-  }
-
-  /** @throws Interrupted */
-  check(): void {
-    if (this.interrupted !== null) throw this.interrupted;
-  }
-
-  /** The result of `work`; rejects with {@link Interrupted} when the signal comes first. */
-  async unless<Result>(work: Promise<Result>): Promise<Result> {
-    return Promise.race([work, this.signalled]);
-  }
-
-  /** Restores the default effect of the signals. */
-  stop(): void {
-    this.stopListening();
-  }
+/** The result of `work`, unless the interruption comes first. */
+export function unlessInterrupted<Result>(interruption: AbortSignal, work: Promise<Result>): Promise<Result> {
+  const { promise, reject } = Promise.withResolvers<never>();
+  const onAbort = (): void => reject(interruption.reason);
+  interruption.addEventListener('abort', onAbort);
+  return Promise.race([work, promise]).finally(() => interruption.removeEventListener('abort', onAbort));
 }

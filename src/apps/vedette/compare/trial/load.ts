@@ -2,7 +2,6 @@
 import type { Party } from '../../../../base/platform/embedded/index.js';
 import type { Platform } from '../../../../base/platform/platform.js';
 import type { Column, CompareSettings, Fault } from '../settings.js';
-import type { Interruption } from './interruption.js';
 import type { LoadReport } from './observation.js';
 import type { Operation } from './operations.js';
 import type { Connections } from './recovery.js';
@@ -37,7 +36,7 @@ export interface TrialContext {
   readonly column: Column;
   readonly settings: CompareSettings;
   readonly subject: TrialTopology;
-  readonly interruption: Interruption;
+  readonly interruption: AbortSignal;
 }
 
 export type OpenLoad = (context: TrialContext) => Load;

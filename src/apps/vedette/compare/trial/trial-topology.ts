@@ -34,6 +34,7 @@ import { waitUntil } from '../../../topologies/wait.js';
 import { withoutInherited } from '../../../topologies/inherited-variables.js';
 import { memberConfiguration } from '../../../topologies/serve/member-configuration.js';
 import { startServeMembers } from '../../../topologies/serve/start-serve-group.js';
+import type { RunSettings } from '../results.js';
 import { timeoutMsOf, topologyOf, type Column, type CompareSettings } from '../settings.js';
 import { configurationOf, electionDelayLines, hasGuards } from './configuration.js';
 import { HARNESS_SIDE } from './faults.js';
@@ -61,10 +62,8 @@ export interface TrialTopology extends StartedComponents {
   variables(master: Member): Variables;
 }
 
-type Settings = Pick<
-  CompareSettings,
-  'downAfterMs' | 'nodeTimeoutMs' | 'overridesTimeouts' | 'hasTls' | 'hasGuards' | 'masterName' | 'program'
->;
+type Settings = Partial<RunSettings> &
+  Pick<CompareSettings, 'downAfterMs' | 'overridesTimeouts' | 'masterName'>;
 type Site = Pick<TopologySettings, 'directory'> & { readonly network?: FaultNetwork };
 
 const SERVERS = 3;
@@ -138,7 +137,7 @@ async function startConfigured(
     ownSessions: true,
     isDurable: durability === 'durable',
     isFast: variant === 'early' || variant === 'proxied',
-    hasTls: settings.hasTls,
+    hasTls: settings.tls,
     hasGuards: hasGuards(column, settings),
     ...importedServerSettings(imported, electionDelayLines(column)),
     ...(variant === 'proxied' ? { proxyPort: 0 } : {}),

@@ -3,7 +3,7 @@
  * collects evidence, which `verdict/` judges.
  */
 import { delay } from '../../../../base/platform/delay.js';
-import type { Platform, Timer } from '../../../../base/platform/platform.js';
+import type { Timer } from '../../../../base/platform/platform.js';
 import { LabError } from '../../../topologies/errors.js';
 import { GUARDS } from '../../../topologies/data-loss-guard-setting.js';
 import { canRelay, FaultNetwork } from '../../../topologies/fault-network.js';
@@ -15,23 +15,24 @@ import {
 import { VolatileDisk } from '../../../topologies/volatile-disk.js';
 import { electionRetryMs } from '../expected-outage.js';
 import { needsFailover, timeoutMsOf } from '../settings.js';
-import { promotionsOf } from '../verdict/failover-phases.js';
+import { promotedMsOf, promotionsOf } from '../verdict/failover-phases.js';
 import { hasUnsyncedWrites } from './configuration.js';
 import { endFault, injectFault, LASTING_TIMEOUTS, needsNetwork } from './faults.js';
+import { unlessInterrupted } from './interruption.js';
 import type { Load, OpenLoad, TrialContext } from './load.js';
 import type { Observation, TimedEvent } from './observation.js';
-import { writtenTo, type Operation } from './operations.js';
+import { writtenTo } from './operations.js';
 import { Recovery, type Lag } from './recovery.js';
 import { serverName, startTrialTopology } from './trial-topology.js';
 import { runUserCheck } from './user-check-command.js';
 
-export const WARM_UP_MS = 1000;
+const WARM_UP_MS = 1000;
 /** The fault begins at a random time within this range, because its effect depends on the time since the last ping. */
-export const FAULT_TIME_RANGE_MS = 1000;
+const FAULT_TIME_RANGE_MS = 1000;
 /** Time between the clients' move to the new master and the end of the fault. */
-export const AFTER_FAILOVER_MS = 1000;
+const AFTER_FAILOVER_MS = 1000;
 /** The clients continue for this time after they can write again, to show effects of the recovery. */
-export const AFTER_RECOVERY_MS = 1500;
+const AFTER_RECOVERY_MS = 1500;
 /** An expected failover must happen within twice the timeout plus this time, if the first election has a winner. */
 const FAILOVER_LIMIT_MS = 10_000;
 /** A trial also waits for this many additional elections, because votes split easily when one of three sentinels is dead. */
@@ -50,16 +51,14 @@ export class UnprovenFault extends Error {
   override readonly name = 'UnprovenFault';
 }
 
-export interface Trial {
-  readonly observation: Observation;
-  readonly version: string;
-}
-
 /** @throws LabError, UnprovenFault, Interrupted; all after the topology has been closed */
-export async function runTrial(plan: Omit<TrialContext, 'subject'>, openLoad: OpenLoad): Promise<Trial> {
+export async function runTrial(
+  plan: Omit<TrialContext, 'subject'>,
+  openLoad: OpenLoad,
+): Promise<{ observation: Observation; version: string }> {
   const { platform, fault, column, settings, interruption } = plan;
   const disk = fault === 'power' && hasUnsyncedWrites(column) ? await VolatileDisk.open(platform) : null;
-  const hasRelays = needsNetwork(fault) || (settings.program !== undefined && canRelay(platform));
+  const hasRelays = needsNetwork(fault) || (settings.command !== undefined && canRelay(platform));
   try {
     const subject = await startTrialTopology(platform, column, settings, {
       ...(hasRelays ? { network: new FaultNetwork(platform) } : {}),
@@ -68,11 +67,11 @@ export async function runTrial(plan: Omit<TrialContext, 'subject'>, openLoad: Op
     const context = { ...plan, subject };
     const trial = new RunningTrial(context, openLoad(context), disk);
     try {
-      interruption.check();
+      interruption.throwIfAborted();
       // Valkey's `redis_version` is always 7.2.4.
       const field = column.engine.product?.name === 'Valkey' ? 'valkey_version' : 'redis_version';
       const version = (await subject.masters[0]!.info(field, 'server')) ?? 'unknown';
-      return { observation: await interruption.unless(trial.observe()), version };
+      return { observation: await unlessInterrupted(interruption, trial.observe()), version };
     } finally {
       await trial.close();
     }
@@ -83,7 +82,9 @@ export async function runTrial(plan: Omit<TrialContext, 'subject'>, openLoad: Op
 
 class RunningTrial {
   private readonly events: TimedEvent[] = [];
-  private readonly stalls: StallMeter;
+  /** The longest time since the fault for which this process was blocked, or got no CPU. */
+  private stallMs = 0;
+  private stallTimer: Timer | null = null;
   private readonly timeoutMs: number;
   private readonly blockingLines = new Set<string>();
   private faulted: Observation['faulted'] = { address: '', shard: 0, servers: [] };
@@ -95,7 +96,6 @@ class RunningTrial {
   ) {
     const { platform, subject, settings, column } = context;
     const { clock } = platform;
-    this.stalls = new StallMeter(platform);
     this.timeoutMs = timeoutMsOf(settings, column.mode);
     subject.observer.on('step', (step) => {
       if (step.detail === null) return;
@@ -123,15 +123,15 @@ class RunningTrial {
     const { strandedClients } = load;
     const faults = { platform, control, master, strandedClients, timeoutMs, disk, interruption };
 
-    this.stalls.start();
     const faultMs = this.nowMs();
+    let tickMs = faultMs;
+    this.stallTimer = platform.timers.every(CHECK_INTERVAL_MS, () => {
+      this.stallMs = Math.max(this.stallMs, this.nowMs() - tickMs - CHECK_INTERVAL_MS);
+      tickMs = this.nowMs();
+    });
     await injectFault(fault, faults).catch(async (error: unknown) => {
-      throw await withBlockingLines(
-        error,
-        column.engine.imported?.sources,
-        control.topology.members,
-        'failover',
-      );
+      const { sources } = column.engine.imported ?? {};
+      throw await withBlockingLines(error, sources, control.topology.members, 'failover');
     });
     const injectedMs = this.nowMs();
     const hasGuards = master.configured(GUARDS) !== 'no';
@@ -143,7 +143,7 @@ class RunningTrial {
       failoverMs === null ? null : await this.waitForClients(faultMs, failoverMs, this.faulted.address);
     if (failoverMs !== null) await delay(platform.timers, AFTER_FAILOVER_MS);
     const repairMs = this.nowMs();
-    await this.explain('writes', load.operations);
+    await this.explain('writes');
     await endFault(faults);
     const rejoinedMs = await this.waitForRejoin(failoverMs);
     if (failoverMs === null && !needsFailover(fault))
@@ -151,7 +151,7 @@ class RunningTrial {
     // After a failover without a wait for the former master, the clients have already written again.
     if (failoverMs === null ? lag?.stuck === undefined : settings.waitsForRejoin || rejoinedMs !== null)
       await this.waitForWrites();
-    const stallMs = this.stalls.stop();
+    const { stallMs } = this;
     const report = await load.finish();
     observer.stop();
 
@@ -182,7 +182,7 @@ class RunningTrial {
 
   async close(): Promise<void> {
     const { subject } = this.context;
-    this.stalls.stop();
+    this.stallTimer?.cancel();
     await this.load.close();
     subject.observer.stop();
     await subject.topology.close();
@@ -194,10 +194,7 @@ class RunningTrial {
     const { fault, column, subject } = this.context;
     let polledAtMs = faultMs;
     const hasFailedOver = async (): Promise<boolean> => {
-      if (
-        promotionsOf(column.mode, this.events, this.faulted).some(({ isOfFaultedShard }) => isOfFaultedShard)
-      )
-        return true;
+      if (promotedMsOf(promotionsOf(column.mode, this.events, this.faulted)) !== null) return true;
       if (this.nowMs() - polledAtMs < ROLES_INTERVAL_MS) return false;
       polledAtMs = this.nowMs();
       // A member that is starting or stepping down may not respond.
@@ -268,11 +265,10 @@ class RunningTrial {
   }
 
   /** Looks for lines of the user's files that explain the symptom. Resolves to whether there are any. */
-  private async explain(symptom: Symptom, operations: readonly Operation[] = []): Promise<boolean> {
+  private async explain(symptom: Symptom): Promise<boolean> {
     const { column, subject } = this.context;
-    const errors = new Set(
-      operations.flatMap(({ outcome }) => (outcome.kind === 'failed' ? outcome.error : [])),
-    );
+    const operations = symptom === 'writes' ? this.load.operations : [];
+    const errors = new Set(operations.map(({ outcome }) => (outcome.kind === 'failed' ? outcome.error : '')));
     const { sources } = column.engine.imported ?? {};
     const lines = await findBlockingLines(sources, subject.topology.members, symptom, [...errors].join(' '));
     for (const line of lines) this.blockingLines.add(line);
@@ -286,41 +282,16 @@ class RunningTrial {
     intervalMs = CHECK_INTERVAL_MS,
   ): Promise<boolean> {
     const { platform, interruption } = this.context;
-    for (
-      const endMs = this.nowMs() + limitMs;
-      !(await condition());
-      await delay(platform.timers, intervalMs)
-    ) {
-      interruption.check();
+    const endMs = this.nowMs() + limitMs;
+    while (!(await condition())) {
+      interruption.throwIfAborted();
       if (this.nowMs() >= endMs) return false;
+      await delay(platform.timers, intervalMs);
     }
     return true;
   }
 
   private nowMs(): number {
     return this.context.platform.clock.monotonicMs();
-  }
-}
-
-/** Measures the longest time for which this process is blocked, or gets no CPU. */
-class StallMeter {
-  private maxMs = 0;
-  private timer: Timer | null = null;
-
-  constructor(private readonly platform: Pick<Platform, 'clock' | 'timers'>) {}
-
-  start(): void {
-    const { clock, timers } = this.platform;
-    let lastMs = clock.monotonicMs();
-    this.timer = timers.every(CHECK_INTERVAL_MS, () => {
-      const nowMs = clock.monotonicMs();
-      this.maxMs = Math.max(this.maxMs, nowMs - lastMs - CHECK_INTERVAL_MS);
-      lastMs = nowMs;
-    });
-  }
-
-  stop(): number {
-    this.timer?.cancel();
-    return this.maxMs;
   }
 }

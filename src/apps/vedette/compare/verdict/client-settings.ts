@@ -27,11 +27,11 @@ const NODE_REDIS = {
   defaults: { pingInterval: 500, socket: { socketTimeout: 1000, reconnectStrategy: 100 } },
 };
 const REDIS_PY = { settings: { socket_timeout: 1, socket_connect_timeout: 1 }, follows: true };
-const PREDIS = { settings: { parameters: { timeout: 1, read_write_timeout: 1 } }, follows: true };
 
-/** The versions of one library are in ascending order. */
+/** Only versions that send their name. Those of one library are in ascending order. */
 export const MEASURED_LIBRARIES: readonly MeasuredLibrary[] = [
   { name: 'ioredis', version: '5.11', pattern: /^ioredis/i, ...IOREDIS },
+  { name: 'ioredis', version: '6.2', pattern: /^ioredis/i, ...IOREDIS },
   { name: 'iovalkey', version: '0.4', pattern: /^iovalkey/i, ...IOREDIS },
   {
     name: 'node-redis',
@@ -52,25 +52,11 @@ export const MEASURED_LIBRARIES: readonly MeasuredLibrary[] = [
   },
   {
     name: 'Valkey GLIDE',
-    version: '2.5',
+    version: '2.6',
     pattern: /^glidejs/i,
     cluster: { settings: { requestTimeout: 5000, periodicChecks: { duration_in_sec: 1 } }, follows: false },
   },
-  { name: 'redis-py', version: '4.3', pattern: /^redis-py/i, sentinel: REDIS_PY, cluster: REDIS_PY },
-  {
-    name: 'redis-rb',
-    version: '4.8',
-    pattern: /^redis-rb/i,
-    sentinel: { settings: { timeout: 1 }, follows: true },
-    cluster: { settings: { timeout: 1 }, follows: false },
-  },
-  { name: 'Predis', version: '1.1', pattern: /^predis/i, sentinel: PREDIS, cluster: PREDIS },
-  {
-    name: 'phpredis',
-    version: '5.3',
-    pattern: /^phpredis/i,
-    cluster: { settings: { timeout: 1, read_timeout: 1 }, follows: false },
-  },
+  { name: 'redis-py', version: '8.1', pattern: /^redis-py/i, sentinel: REDIS_PY, cluster: REDIS_PY },
 ];
 
 /** The measured version that is nearest to the program's; undefined for a library that was not measured. */

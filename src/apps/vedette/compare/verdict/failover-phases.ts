@@ -63,3 +63,8 @@ export function promotionsOf(
       isOfFaultedShard: mode === 'sentinel' || servers.includes(observer),
     }));
 }
+
+/** The time of the first promotion that replaced the faulted master. */
+export function promotedMsOf(promotions: readonly Promotion[]): number | null {
+  return promotions.find(({ isOfFaultedShard }) => isOfFaultedShard)?.atMs ?? null;
+}

@@ -4,15 +4,10 @@ import { needsFailover } from '../settings.js';
 import { rounded } from '../topology-statistics.js';
 import type { Observation } from '../trial/observation.js';
 import { activitiesOf, PROXY, Routine, writtenTo, type Operation } from '../trial/operations.js';
-import type { Promotion } from './failover-phases.js';
+import { promotedMsOf, type Promotion } from './failover-phases.js';
 
 /** The error codes with which a master reports that it cannot accept writes yet. */
 const NOT_READY = ['CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'NOREPLICAS', 'TRYAGAIN'];
-
-/** The time of the first promotion that replaced the faulted master. */
-export function promotedMsOf(promotions: readonly Promotion[]): number | null {
-  return promotions.find(({ isOfFaultedShard }) => isOfFaultedShard)?.atMs ?? null;
-}
 
 export function evidenceOf(seen: Observation, promotions: readonly Promotion[]): Evidence {
   const { fault, faulted, repairMs, measuredClients, repeats, lag } = seen;

@@ -138,33 +138,25 @@ function outagesOf(trial: TrialResult, { fault }: ColumnResults): Failure[] {
   const { evidence, program, windowMs, repairAtMs, promotions } = trial;
   const { serversMs = null, stuck = null, blockingLines = [] } = evidence ?? {};
   const failures: Failure[] = [];
-  const add = (cause: Cause, ...sentences: string[]): void =>
-    void failures.push({ cause, evidence: sentences.join(' '), output: program?.output });
+  const add = (cause: Cause, text: string, lines: readonly string[] = []): void =>
+    void failures.push({ cause, evidence: [text, ...lines].join(' '), output: program?.output });
   if (program?.exitStatus || (program?.hasExitedEarly === true && (windowMs === null || stuck !== null))) {
     const when = program.hasExitedEarly === false ? 'when it was asked to stop' : 'after the fault';
     add('exited', `The program exited with status ${program.exitStatus} ${when}.`);
     if (program.hasExitedEarly !== false) return failures;
   }
   if (evidence?.hasNoMaster ?? (needsFailover(fault) && promotions === 0)) {
-    add(
-      'no-failover',
-      `No server became a working master in ${formatSeconds(repairAtMs)}.`,
-      ...blockingLines,
-    );
+    add('no-failover', `No server became a working master in ${formatSeconds(repairAtMs)}.`, blockingLines);
   } else if (stuck !== null) {
-    const isPromoted = stuck.state !== 'refused' && serversMs !== null && promotions > 0;
-    add(
-      stuck.state === 'waiting' || stuck.state === 'silent' ? 'stuck' : stuck.state,
-      ...(isPromoted ? [`The servers had a new master after ${formatSeconds(serversMs)}.`] : []),
-      describeStuck(
-        stuck,
-        promotions > 0 ? `the fault was ended after ${formatSeconds(repairAtMs)}` : 'its time was up',
-      ),
-      ...(stuck.state === 'refused' ? blockingLines : []),
-    );
+    const end = promotions > 0 ? `the fault was ended after ${formatSeconds(repairAtMs)}` : 'its time was up';
+    const hasNew = serversMs !== null && promotions > 0;
+    const promoted = hasNew ? `The servers had a new master after ${formatSeconds(serversMs)}. ` : '';
+    const cause = stuck.state === 'waiting' || stuck.state === 'silent' ? 'stuck' : stuck.state;
+    if (cause === 'refused') add(cause, describeStuck(stuck, end), blockingLines);
+    else add(cause, promoted + describeStuck(stuck, end));
   } else if (windowMs === null) {
     const cause = blockingLines.length > 0 ? 'refused' : 'stuck';
-    add(cause, 'The client never wrote again, although the fault had ended.', ...blockingLines);
+    add(cause, 'The client never wrote again, although the fault had ended.', blockingLines);
   }
   return failures;
 }

@@ -111,7 +111,8 @@ function cellOf(column: ColumnResults, limits: Limits, plannedTrials: number, is
         trials < plannedTrials &&
         `The run ended after ${trials} of ${counted(plannedTrials, 'trial')}.`),
     discarded !== undefined &&
-      `Trials that were discarded, because the fault did not happen as intended: ${discarded}.`,
+      problem === undefined &&
+      `${counted(discarded, 'trial')} had to be repeated to prove the fault.`,
     ...judgments.flatMap((judgment) => judgment.notes),
   ];
   return {

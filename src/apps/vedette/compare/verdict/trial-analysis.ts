@@ -6,8 +6,8 @@ import { needsFailover } from '../settings.js';
 import { rounded, tally } from '../topology-statistics.js';
 import type { Observation } from '../trial/observation.js';
 import { activitiesOf, PROXY, Routine, writtenTo, type Operation } from '../trial/operations.js';
-import { evidenceOf, promotedMsOf } from './failure-evidence.js';
-import { phasesOf, promotionsOf } from './failover-phases.js';
+import { evidenceOf } from './failure-evidence.js';
+import { phasesOf, promotedMsOf, promotionsOf } from './failover-phases.js';
 
 const BUCKET_MS = 50;
 const PERCENTILES = [0, 25, 50, 75, 90, 95, 99, 99.5, 99.9, 99.99, 100];

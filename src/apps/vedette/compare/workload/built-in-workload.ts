@@ -63,7 +63,7 @@ export class BuiltInWorkload implements Load {
     await Promise.all(opened);
     if (column.durability !== null)
       this.writesPerSecond = await measurePeakThroughput(platform, this.clients);
-    interruption.check();
+    interruption.throwIfAborted();
     this.workload.start();
   }
 

@@ -9,7 +9,6 @@ import type { WorkloadClient } from '../../../topologies/clients/client-connecti
 const WRITES_IN_FLIGHT = 10;
 const WARM_UP_MS = 500;
 const MEASURED_MS = 1000;
-export const FULL_SPEED_MS = WARM_UP_MS + MEASURED_MS;
 const RETRY_DELAY_MS = 10;
 /** The writes repeat these keys, so that they need little memory. */
 const KEY_COUNT = 1000;

@@ -248,8 +248,8 @@ describe('the charts', () => {
     const operations = writesAround(0)
       .slice(0, 120)
       .map((write, index) => ({ ...write, endMs: (index * 1000) / 30 }));
-    const column = columnOf('sentinel', [analyse(observationOf('sentinel', { operations }))]);
-    const rates = ratesOf(column.trials, stepMsOf([column])).map(({ y }) => y);
+    const { throughput } = analyse(observationOf('sentinel', { operations }));
+    const rates = ratesOf(throughput, stepMsOf(throughput)).map(({ y }) => y);
     expect(rates.length).toBeGreaterThan(5);
     expect(new Set(rates)).toEqual(new Set([30]));
   });
