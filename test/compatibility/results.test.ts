@@ -36,5 +36,5 @@ test.each(readdirSync(DIRECTORY))('%s is reported with its figures', async (name
     expect(output).toMatch(new RegExp(`^acknowledged writes .* ${writes.acknowledged}\\b`, 'm'));
   const page = renderHtml(createNodePlatform(), reportOf(parseResults(text))).split('<script')[0];
   for (const rendered of [output, read('a.md'), read('a.xml'), page])
-    expect(rendered).not.toMatch(/undefined|NaN|null/);
+    expect(rendered).not.toMatch(/undefined|NaN|(?<!dev\/)null/);
 });

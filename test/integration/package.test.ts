@@ -233,7 +233,7 @@ describe('the library', () => {
 const STRICT = { strict: true, target: 'es2022', lib: ['es2022'], types: ['node'], skipLibCheck: false };
 
 const TYPED_PROGRAM = `
-import { createNodePlatform, MasterDiscovery, startServer, type StartedServer } from 'vedette';
+import { createNodePlatform, MasterDiscovery, startCluster, startSentinelTopology, startServeGroup, startServer, type StartedServer } from 'vedette';
 import * as client from 'vedette/client';
 
 export async function start(): Promise<StartedServer> {
@@ -246,6 +246,13 @@ export async function start(): Promise<StartedServer> {
   // @ts-expect-error: the sentinels are missing
   discoveries.push(new client.MasterDiscovery({ name: text }));
   return server;
+}
+
+export async function proxyUrls(proxy: boolean): Promise<string[]> {
+  const withProxies = [await startSentinelTopology({ proxy: true }), await startCluster({ proxy: true }), await startServeGroup()];
+  // @ts-expect-error: there may be no proxy
+  const url = (await startCluster({ proxy })).proxy.url;
+  return [url, ...withProxies.map((each) => each.proxy.url)];
 }
 `;
 
@@ -304,8 +311,9 @@ describe('the examples of docs/testing.md pass, and so do the scenarios with fak
     const example = exampleOf(PAGE, 'node:test');
     installed.write('node/example.test.mjs', example);
     installed.write('node/failing.test.mjs', example.replace("['1', '2']", "['other']"));
+    installed.write('node/serve.test.mjs', exampleOf(PAGE, 'serve group'));
     const { status, output } = await installed.node('node', ['--test', '--test-reporter=tap']);
-    expect(output).toMatch(/# pass 10\n# fail 1\n# cancelled 0/);
+    expect(output).toMatch(/# pass 11\n# fail 1\n# cancelled 0/);
     expect(output).toMatch(/not ok.*\n(.*\n){1,5}.*failing\.test/);
     expect(status).toBe(1);
   });
