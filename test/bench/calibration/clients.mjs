@@ -23,6 +23,7 @@ export const CLIENTS = {
   'connection-per-command': client('kill', 'pass', { ...orders, closes: true }),
   publisher: client('partition-master', 'pass', orders, news),
   'rare-connection': client('partition-master', 'pass', orders, audit),
+  'pool-with-a-spare': client('partition-master', 'pass', orders, { ...orders, everyMs: 3_600_000 }),
   'blocking-consumer': client('partition-master', 'pass', orders, consumer),
   'twin-workers': client('split-brain', 'pass', { ...orders, ...watchful }, { ...orders, ...watchful }),
   bullmq: bullMq('guarded-sentinel', 'kill', 'pass', {}),

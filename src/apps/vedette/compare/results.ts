@@ -40,7 +40,7 @@ export interface CompareResults {
     readonly commandLine?: string;
     /** The user's configuration files. */
     readonly files?: readonly string[];
-    /** Sentences that describe every difference from the user's configuration files. */
+    /** Sentences that describe the differences from the user's configuration files, apart from those that define a column. */
     readonly changes?: readonly string[];
   };
   readonly environment: {
@@ -233,20 +233,21 @@ export interface LatencyPoint {
   readonly ms: number;
 }
 
-export const PHASES = [
-  'suspected',
-  'confirmed',
-  'scheduled',
-  'election',
-  'vote',
-  'elected',
-  'promoted',
-  'announced',
-  'first-write',
-  'clients-moved',
-  'rejoined',
-] as const;
-export type Phase = (typeof PHASES)[number];
+/** The phases with their labels. Those are short, because they share a line of 80 characters with four columns of figures. */
+export const PHASES = {
+  suspected: 'first suspicion',
+  confirmed: 'down (ODOWN, FAIL)',
+  scheduled: 'election scheduled',
+  election: 'election started',
+  vote: 'first vote',
+  elected: 'elected',
+  promoted: 'promoted',
+  announced: 'clients notified',
+  'first-write': 'writes resumed',
+  'clients-moved': 'all clients moved',
+  rejoined: 'old master back',
+} as const;
+export type Phase = keyof typeof PHASES;
 
 export interface PhaseMark {
   readonly phase: Phase;

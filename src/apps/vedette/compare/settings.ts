@@ -1,5 +1,6 @@
 /** The settings of a comparison: fault, load and topologies. */
 import { DIRECTIVES } from '../../../base/config/directives/index.js';
+import { GUARDS } from '../../topologies/data-loss-guard-setting.js';
 import { lastValue } from '../../topologies/imported/imported-logins.js';
 import type { ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
@@ -138,7 +139,11 @@ export function columnsOf(settings: CompareSettings): Column[] {
   const withDefaults = (column: Column): Column => {
     if (column.engine.name === 'stock') return column;
     if (settings.hasShippedDefaults) return { ...column, defaults: 'vedette' };
-    return settings.guards === true || isGuarded(column) ? column : { ...column, defaults: 'redis' };
+    const hasOwnGuards =
+      lastValue(column.engine.imported?.serverLines ?? [], GUARDS)?.toLowerCase() === 'yes';
+    return settings.guards === true || hasOwnGuards || isGuarded(column)
+      ? column
+      : { ...column, defaults: 'redis' };
   };
   return settings.engines.flatMap((engine) =>
     kindsOf(engine, settings)

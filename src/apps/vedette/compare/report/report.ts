@@ -57,7 +57,7 @@ export const STATUS_LABELS: Readonly<Record<Cell['status'], string>> = {
 
 const SHOWN_OUTPUT_LINES = 12;
 const NOT_OBSERVED =
-  "Only the program's connections are observed: not its own errors and retries, refused connections, stale reads or missed messages.";
+  "Only the program's connections are observed: not its own errors and retries, refused connections, stale reads or subscribers.";
 
 export function reportOf(results: CompareResults): Report {
   const scorecard = scorecardOf(results);
@@ -215,7 +215,10 @@ function describeTopology(column: ColumnResults, { settings }: CompareResults): 
   const proxy = variant === 'proxied' ? ['behind a proxy'] : [];
   if (engine === 'stock') return [`${product} ${version}`, ...proxy].join(', ');
   const guards = isGuarded(column) || settings.guards === true ? ' with their data-loss guards' : '';
-  const kinds = { vedette: ' with their shipped defaults', redis: ` as a stand-in for Redis ${version}` };
+  const kinds = {
+    vedette: ' with their shipped defaults',
+    redis: ` as a stand-in for Redis ${version}, with data-loss-guards no`,
+  };
   return [
     `Vedette's servers${defaults === undefined ? guards : kinds[defaults]}`,
     ...(durability === 'durable' ? ['in durable mode'] : []),

@@ -12,21 +12,6 @@ export interface Table {
 export const TABLE_CAPTION =
   'Times are milliseconds, and those of several trials are the median (worst). Counts are totals.';
 
-/** The labels are short, because they share a line of 80 characters with four columns of figures. */
-const PHASE_LABELS: Readonly<Record<Phase, string>> = {
-  suspected: 'first suspicion',
-  confirmed: 'down (ODOWN, FAIL)',
-  scheduled: 'election scheduled',
-  election: 'election started',
-  vote: 'first vote',
-  elected: 'elected',
-  promoted: 'promoted',
-  announced: 'clients notified',
-  'first-write': 'writes resumed',
-  'clients-moved': 'all clients moved',
-  rejoined: 'old master back',
-};
-
 /** Null or undefined if the trial does not have the figure. */
 type Figure = (trial: TrialResult) => number | null | undefined;
 
@@ -53,7 +38,9 @@ export function tableOf(columns: readonly ColumnResults[]): Table {
     spread("the servers' time", ({ evidence }) => evidence?.serversMs),
     spread("the client's time", ({ evidence }) => evidence?.clientMs),
     total('never recovered', ({ windowMs }) => (windowMs === null ? 1 : null)),
-    ...PHASES.map((phase) => spread(PHASE_LABELS[phase], (trial) => firstOf(trial, phase))),
+    ...(Object.keys(PHASES) as Phase[]).map((phase) =>
+      spread(PHASES[phase], (trial) => firstOf(trial, phase)),
+    ),
     total('acknowledged writes', ({ writes }) => writes.acknowledged),
     total('… lost', ({ writes }) => writes.lost),
     total('… by the old master', ({ writes }) => writes.onOldMaster),

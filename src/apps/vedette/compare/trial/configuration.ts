@@ -1,13 +1,8 @@
 /** Adapts the user's configuration for a trial, and lists all differences for the report. Pure. */
-import { linesWith } from '../../../topologies/configuration.js';
-import { GUARDS, guardSetting } from '../../../topologies/data-loss-guard-setting.js';
+import { GUARDS } from '../../../topologies/data-loss-guard-setting.js';
 import { CONTROL_USER, lastValue, type LineArgs } from '../../../topologies/imported/imported-logins.js';
-import {
-  textOfLines,
-  type ImportedConfiguration,
-} from '../../../topologies/imported/imported-configuration.js';
+import type { ImportedConfiguration } from '../../../topologies/imported/imported-configuration.js';
 import { memberConfiguration } from '../../../topologies/serve/member-configuration.js';
-import { identityOf, nameOfColumn } from '../topology-statistics.js';
 import { MARKER_PREFIX } from '../program/recorded-traffic.js';
 import { columnsOf, usualElectionDelay, type Column, type CompareSettings } from '../settings.js';
 
@@ -54,7 +49,7 @@ export function hasUnsyncedWrites({ engine: { imported }, variant }: Column): bo
   return variant !== 'served' && setting('appendonly') === 'yes' && setting('appendfsync') !== 'always';
 }
 
-/** Sentences that describe how the members' configuration differs from the user's files; empty without files. */
+/** Sentences that describe how the members' configuration differs from the user's files, apart from what defines a column; empty without files. */
 export function changesOf(settings: CompareSettings): string[] {
   const { overridesTimeouts, downAfterMs, nodeTimeoutMs = downAfterMs, command } = settings;
   const columns = columnsOf(settings);
@@ -72,46 +67,16 @@ export function changesOf(settings: CompareSettings): string[] {
     [true, `Each server and sentinel gets the user ${CONTROL_USER}, with a random password.`],
     [command !== undefined, `Every user may send SETBIT for the keys ${MARKER_PREFIX}*.`],
   ];
-  const all = [
-    ...columns.flatMap(({ engine }) => engine.imported?.notes ?? []),
-    ...changes.filter(([applies]) => applies).map(([, text]) => text),
-    ...columns.flatMap((column) => {
-      const columnChanges = columnChangesOf(column, settings, column.engine.imported ?? imported);
-      const name = nameOfColumn(identityOf(column));
-      return columnChanges.length === 0 ? [] : [`${name}: ${columnChanges.join('; ')}.`];
-    }),
+  const { managed } = memberConfiguration(imported);
+  const served = [
+    overridesTimeouts ? `--down-after ${downAfterMs}` : 'its default timeouts',
+    'an append-only file with appendfsync always',
+    ...(imported.master === null ? [] : ["no line of the sentinel's file"]),
+    ...(managed.length === 0 ? [] : [`left out, because the members manage them: ${managed.join(', ')}`]),
   ];
-  return [...new Set(all)];
-}
-
-function columnChangesOf(
-  column: Column,
-  settings: CompareSettings,
-  imported: ImportedConfiguration,
-): string[] {
-  const { variant, mode, durability, engine } = column;
-  if (engine.name === 'stock') return [];
-  if (variant === 'served') {
-    const { managed } = memberConfiguration(imported);
-    return [
-      settings.overridesTimeouts ? `--down-after ${settings.downAfterMs}` : 'its default timeouts',
-      'an append-only file with appendfsync always',
-      ...(imported.master === null ? [] : ["no line of the sentinel's file"]),
-      ...(managed.length === 0 ? [] : [`left out, because the members manage them: ${managed.join(', ')}`]),
-    ];
-  }
-  const hasOwnGuards = variant !== 'guarded' && lastValue(imported.serverLines, GUARDS) !== undefined;
-  const given = guardSetting(
-    { hasGuards: hasGuards(column, settings), isDurable: durability === 'durable' },
-    'vedette',
-    textOfLines(imported.serverLines),
-  );
   return [
-    ...(hasOwnGuards ? [] : linesWith(given)),
-    ...(durability === 'durable' ? ['min-replicas-to-acknowledge 1'] : []),
-    ...electionDelayLines(column),
-    ...(variant === 'early' || variant === 'proxied'
-      ? [`${mode === 'cluster' ? 'cluster-' : ''}down-when-refused yes`]
-      : []),
+    ...new Set(columns.flatMap(({ engine }) => engine.imported?.notes ?? [])),
+    ...changes.filter(([applies]) => applies).map(([, text]) => text),
+    ...(settings.topologies.includes('serve') ? [`vedette serve: ${served.join('; ')}.`] : []),
   ];
 }

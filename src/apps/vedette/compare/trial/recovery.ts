@@ -29,11 +29,13 @@ export interface Disruption {
   readonly isCluster: boolean;
 }
 
-/** Either the clients are seen not to follow, or a connection has been idle, so that the trial cannot tell. */
+/** With neither `stuck` nor `idle`, a connection is worth waiting for, but may be a spare one of a pool. */
 export interface Lag {
   /** The time of the first attempt, from which the client's time counts. */
   readonly sinceMs: number;
+  /** What the clients are seen to do instead of following. */
   readonly stuck?: Stuck;
+  /** The work of a connection that has not been used again, so that the trial cannot tell whether it follows. */
   readonly idle?: string;
 }
 
@@ -100,7 +102,9 @@ export class Recovery {
         stuck: { state: 'silent', detail, isPartial: true },
       })),
     ].sort((a, b) => a.sinceMs - b.sinceMs);
-    return lags.find(({ stuck }) => stuck !== undefined) ?? lags.at(-1) ?? null;
+    if (lags.length === 0) return null;
+    const { idle } = lags.find((lag) => lag.idle !== undefined) ?? {};
+    return lags.find(({ stuck }) => stuck !== undefined) ?? { sinceMs: lags.at(-1)!.sinceMs, idle };
   }
 
   /** Any node of a cluster accepts any message. */
@@ -173,7 +177,8 @@ export class Recovery {
       working.filter((link) => !link.hasWorked && !wasOpen(link)).length -
       links.filter((link) => !link.hasWorked && wasOpen(link) && link.closedMs !== null).length;
     const claimed = new Set<number | undefined>();
-    return links.flatMap((link): Lag[] => {
+    const closedFirst = links.toSorted((a, b) => Number(a.closedMs === null) - Number(b.closedMs === null));
+    return closedFirst.flatMap((link): Lag[] => {
       const { id, openedMs, closedMs, pending } = link;
       const usage = this.usages.get(id);
       const sinceMs = this.since(
@@ -198,15 +203,14 @@ export class Recovery {
           .filter((other) => other.pending.flatMap(activitiesOf).some((each) => activities.has(each)))
           .map((other) => other.id),
       ];
-      // A worker that is still busy at the former master needs a successor of its own, because another worker may do the same work.
+      // Each worker needs a successor of its own, because another one may do the same work. A pool may shrink, though.
+      const isWorker = usage?.hasWorkedBefore === true;
+      const own = successors.findIndex((each) => !claimed.has(each));
+      if (isWorker && own !== -1) claimed.add(successors[own]);
+      if (successors.length > 0 && (own !== -1 || !isWorker || closedMs !== null)) return [];
       const formerReplyMs = usage?.formerReplyMs ?? null;
       const isBusy = pending.length > 0 || (formerReplyMs ?? 0) > (fromMs + nowMs) / 2;
-      const needsOwn = isBusy && closedMs === null && usage?.hasWorkedBefore === true;
-      const index = successors.findIndex((each) => !needsOwn || !claimed.has(each));
-      if (index !== -1) {
-        if (needsOwn) claimed.add(successors[index]);
-        return [];
-      }
+      if (successors.length > 0 && !isBusy) return [{ sinceMs }];
       const [activity] = activities;
       if (pending.length > 0 && pending[0].sentMs <= (sinceMs + nowMs) / 2)
         return lag('waiting', pending[0].command);

@@ -67,7 +67,9 @@ describe('the verdict', () => {
   });
 
   test('of a cell is that of its worst trial', () => {
-    const [cell] = scorecardOf(resultsOf([columnOf('sentinel', [good, stuck, good])], { command: 'app' })).cells;
+    const [cell] = scorecardOf(
+      resultsOf([columnOf('sentinel', [good, stuck, good])], { command: 'app' }),
+    ).cells;
     expect(cell).toMatchObject({ status: 'fail', summary: 'stuck' });
     expect(cell.findings[0].evidence).toContain('1 of 3 trials');
   });

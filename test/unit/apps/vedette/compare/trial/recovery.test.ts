@@ -57,7 +57,10 @@ function lagOf(uses: readonly Use[], changes: Partial<Disruption> = {}, lookUpsM
     links,
     lookUps: lookUpsMs.map((atMs) => ({ server: 'sentinel', atMs })),
   });
-  return lag && `${lag.stuck?.state ?? 'idle'}${lag.stuck?.isPartial ? ' in part' : ''} since ${lag.sinceMs}`;
+  return (
+    lag &&
+    `${lag.stuck?.state ?? (lag.idle === undefined ? 'spare' : 'idle')}${lag.stuck?.isPartial ? ' in part' : ''} since ${lag.sinceMs}`
+  );
 }
 
 const before: Use = { sends: [0, FAULT_MS] };
@@ -72,7 +75,8 @@ const consumer = { command: 'BRPOP' };
 test.each<[string, Use[], string | null, Partial<Disruption>?, number[]?]>([
   ['follows', follower, null],
   ['has abandoned a connection without closing it', [hanging, moved], null],
-  ['has a pool whose other connections are idle', [before, before, ...follower], null],
+  ['has a pool whose other connections are idle', [before, before, ...follower], 'spare since 2000'],
+  ['has a pool that has shrunk', [closed, closed, ...follower], null],
   ['writes through a proxy', [{ server: PROXY, sends: [0, NOW_MS] }], null],
   ['waits for the former master', [hanging], 'waiting since 2000'],
   ['waits for its proxy', [{ ...hanging, server: PROXY }], 'waiting since 2000'],
@@ -95,7 +99,7 @@ test.each<[string, Use[], string | null, Partial<Disruption>?, number[]?]>([
     'silent in part since 2000',
     RESTART,
   ],
-  ['has two workers of which one hangs', [hanging, hanging, moved], 'waiting in part since 2000'],
+  ['has two workers of which one hangs', [hanging, ...follower], 'waiting in part since 2000'],
   ['has two workers that follow', [hanging, hanging, moved, moved], null],
   [
     'has just sent a command on its second connection',
