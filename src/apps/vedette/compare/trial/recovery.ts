@@ -131,7 +131,7 @@ export class Recovery {
     this.usesProxy ||= outcome.server === PROXY;
     if (endMs < faultMs) return void (usage.hasWorkedBefore = true);
     usage.firstAttemptMs = Math.min(usage.firstAttemptMs, dueMs);
-    if (outcome.kind === 'redirected' || (outcome.kind === 'failed' && outcome.error === NO_REPLY)) return;
+    if (outcome.kind !== 'acknowledged' && [NO_REPLY, 'MOVED', 'ASK'].includes(outcome.error)) return;
     if (kind === 'write') this.lastWrite = operation;
     const isAtFormer = outcome.server === former && !(kind === 'publish' && isCluster && isFormerConnected);
     if (isAtFormer && endMs >= fromMs) usage.formerReplyMs = endMs;
@@ -147,14 +147,14 @@ export class Recovery {
   /** What the clients do instead of writing. @param lateMs the middle of their time; what they did before it does not count */
   private stateOfAll(lateMs: number, connections?: Connections): Stuck {
     const { former, fromMs } = this.disruption;
-    const outcome = (this.lastWrite?.endMs ?? 0) >= lateMs ? this.lastWrite?.outcome : undefined;
-    if (outcome?.server === former && outcome.kind === 'acknowledged') return { state: 'former-master' };
-    // The built-in clients do not record where an error came from.
-    if (
-      outcome?.kind === 'failed' &&
-      (connections ? outcome.server !== former : outcome.error === 'NOREPLICAS')
-    )
-      return { state: 'refused', detail: outcome.error };
+    const { outcome, endMs = 0 } = this.lastWrite ?? {};
+    if (outcome !== undefined && endMs >= lateMs) {
+      if (outcome.kind === 'acknowledged')
+        return { state: outcome.server === former ? 'former-master' : 'silent' };
+      // The built-in clients do not record where an error came from.
+      if (connections ? outcome.server !== former : outcome.error === 'NOREPLICAS')
+        return { state: 'refused', detail: outcome.error };
+    }
     if (connections === undefined) return { state: 'silent' };
     const waiting = connections.links
       .flatMap(({ server, pending }) => (server === former || server === PROXY ? pending : []))

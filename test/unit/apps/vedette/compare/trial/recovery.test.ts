@@ -40,7 +40,7 @@ function lagOf(uses: readonly Use[], changes: Partial<Disruption> = {}, lookUpsM
     for (let ms = sends[0]; ms < sends[1]; ms += everyMs) {
       const isRefused = error !== undefined && ms >= FAULT_MS;
       const outcome = isRefused
-        ? ({ kind: 'failed', error, server } as const)
+        ? ({ kind: error === 'NOSCRIPT' ? 'redirected' : 'failed', error, server } as const)
         : ({ kind: 'acknowledged', server, isStale: false } as const);
       operations.push({ ...work, number: 0, client: 0, connection: id, dueMs: ms, endMs: ms + 1, outcome });
     }
@@ -92,6 +92,7 @@ test.each<[string, Use[], string | null, Partial<Disruption>?, number[]?]>([
   ['asks only before the promotion', [closed], 'never-asked since 2000', {}, [1500]],
   ['keeps writing to the former master', [{ sends: [0, NOW_MS] }], 'former-master since 2000'],
   ['is refused by the new master', [closed, { ...moved, error: 'NOREPLICAS' }], 'refused since 2100'],
+  ['does not send its script again', [closed, { ...moved, error: 'NOSCRIPT' }], 'refused since 2100'],
   ['has a producer that dies', [...follower, { ...closed, command: 'LPUSH' }], 'silent in part since 2000'],
   [
     'has a producer that dies of a restart',
