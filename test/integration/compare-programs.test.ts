@@ -1,5 +1,8 @@
 /** `vedette compare --exec` with further topologies, faults and programs. */
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { needs } from '../support/programs.js';
 import { CLI, compareProgram, OWN_PROGRAM } from './compare-program.js';
 
@@ -29,6 +32,21 @@ test.each([
   const { writes, program } = trial();
   expect([writes.lost, program?.uncheckedWrites]).toEqual([own().lost, 0]);
   if (mustLose) expect(writes.lost).toBeGreaterThan(0);
+});
+
+test('a restart that comes after the failover is repeated, and then gives no result', LONG, async () => {
+  needs('redis');
+  const directory = mkdtempSync(join(tmpdir(), 'vedette-slow-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  // A server that has a log has run before.
+  const slowRestart = '#!/bin/sh\n[ -f member.log ] && sleep 5\nexec redis-server "$@"\n';
+  writeFileSync(join(directory, 'redis-server'), slowRestart, { mode: 0o755 });
+  const { status, errors, cells } = await compareProgram([
+    ...['--engine', 'stock', '--stock-bin', directory, '--topology', 'cluster'],
+    ...['--fault', 'restart', '--max-lost', '1000'],
+  ]);
+  expect([status, errors]).toEqual([1, expect.stringContaining('as after a kill')]);
+  expect(cells()).toMatchObject([{ status: 'unmeasured', trials: 0 }]);
 });
 
 test('a program that dies of the failover fails the comparison, and its output is shown', LONG, async () => {

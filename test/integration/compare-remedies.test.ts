@@ -1,9 +1,8 @@
 /** Each remedy of `vedette compare` is given for a real failure, and the cell passes once it is applied. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Cause } from '../../src/apps/vedette/compare/verdict/judgment.js';
 import { measuredAs } from '../../src/apps/vedette/compare/verdict/client-settings.js';
-import { REMEDIES, type Remedy } from '../../src/apps/vedette/compare/verdict/suggested-fixes.js';
+import { REMEDIES, type Cause, type Remedy } from '../../src/apps/vedette/compare/verdict/causes.js';
 import { ROOT } from '../support/documentation.js';
 import { needs } from '../support/programs.js';
 import { compareProgram } from './compare-program.js';

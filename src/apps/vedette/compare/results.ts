@@ -4,30 +4,9 @@
  *
  * All times are milliseconds. Fields named `atMs` count from the fault.
  */
-import type { Durability, ElectionDelay, Fault, Limits, Mode, Variant } from './settings.js';
+import type { ColumnIdentity, Fault, Limits, RunSettings } from './settings.js';
 
 export const SCHEMA = 'vedette-compare/1';
-
-export interface RunSettings {
-  readonly faults: readonly Fault[];
-  /** The number of trials for each fault and column. */
-  readonly trials: number;
-  /** The value of down-after-milliseconds, and of cluster-node-timeout unless the user's files give that another one. */
-  readonly downAfterMs: number;
-  readonly nodeTimeoutMs?: number;
-  /** Operations per second, of all clients together. */
-  readonly rate: number;
-  readonly clients: number;
-  readonly tls: boolean;
-  /** Present with `--guards`. */
-  readonly guards?: boolean;
-  /** The command of `--exec`. With it `rate` and `clients` do not apply. */
-  readonly command?: string;
-  /** With `--exec`: the time that each connection gets to follow a failover. */
-  readonly holdMs?: number;
-  /** The command of `--check`. */
-  readonly check?: string;
-}
 
 export interface CompareResults {
   readonly schema: typeof SCHEMA;
@@ -52,25 +31,6 @@ export interface CompareResults {
   };
   /** One for each fault and topology. */
   readonly columns: readonly ColumnResults[];
-}
-
-/** What distinguishes the topologies of a run. */
-export interface ColumnIdentity {
-  readonly mode: Mode;
-  readonly engine: 'vedette' | 'stock';
-  /** The product of a stock engine: `Redis` or `Valkey`. Absent means Redis. */
-  readonly product?: string;
-  /** Stands for `engine` in the names of columns, for example `Valkey 9.1.0`. */
-  readonly label?: string;
-  /** Null if the run does not compare durability modes. The column is then not durable. */
-  readonly durability: Durability | null;
-  /** Null with Sentinel. */
-  readonly electionDelay: ElectionDelay | null;
-  /** Present if no option has chosen `electionDelay`. */
-  readonly hasUsualDelay?: true;
-  readonly variant?: Variant;
-  /** Whose defaults Vedette's servers have: their own, or those of Redis, for which they then stand in. Absent for other setups. */
-  readonly defaults?: 'vedette' | 'redis';
 }
 
 export interface ColumnResults extends ColumnIdentity {

@@ -5,7 +5,6 @@ import { lastValue } from '../../topologies/imported/imported-logins.js';
 import type { ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
 import type { Product } from '../../topologies/stock-executables.js';
-import type { ColumnIdentity, RunSettings } from './results.js';
 
 export type Mode = 'sentinel' | 'cluster';
 
@@ -68,6 +67,28 @@ export interface Limits {
   readonly maxRepeated?: number;
 }
 
+/** The settings that the results keep. */
+export interface RunSettings {
+  readonly faults: readonly Fault[];
+  /** The number of trials for each fault and column. */
+  readonly trials: number;
+  /** The value of down-after-milliseconds, and of cluster-node-timeout unless the user's files give that another one. */
+  readonly downAfterMs: number;
+  readonly nodeTimeoutMs?: number;
+  /** Operations per second, of all clients together. */
+  readonly rate: number;
+  readonly clients: number;
+  readonly tls: boolean;
+  /** Present with `--guards`. */
+  readonly guards?: boolean;
+  /** The command of `--exec`. With it `rate` and `clients` do not apply. */
+  readonly command?: string;
+  /** With `--exec`: the time that each connection gets to follow a failover. */
+  readonly holdMs?: number;
+  /** The command of `--check`. */
+  readonly check?: string;
+}
+
 export interface CompareSettings extends RunSettings {
   /** Whether `--down-after` was given. Without it `vedette serve` has its own timeouts. */
   readonly overridesTimeouts: boolean;
@@ -94,6 +115,25 @@ export interface NamedEngine {
   readonly label?: string;
   /** The user's configuration, without the lines that this engine does not know. */
   readonly imported?: ImportedConfiguration;
+}
+
+/** What distinguishes the topologies of a run. */
+export interface ColumnIdentity {
+  readonly mode: Mode;
+  readonly engine: 'vedette' | 'stock';
+  /** The product of a stock engine: `Redis` or `Valkey`. Absent means Redis. */
+  readonly product?: string;
+  /** Stands for `engine` in the names of columns, for example `Valkey 9.1.0`. */
+  readonly label?: string;
+  /** Null if the run does not compare durability modes. The column is then not durable. */
+  readonly durability: Durability | null;
+  /** Null with Sentinel. */
+  readonly electionDelay: ElectionDelay | null;
+  /** Present if no option has chosen `electionDelay`. */
+  readonly hasUsualDelay?: true;
+  readonly variant?: Variant;
+  /** Whose defaults Vedette's servers have: their own, or those of Redis, for which they then stand in. Absent for other setups. */
+  readonly defaults?: 'vedette' | 'redis';
 }
 
 /** One kind of topology of one engine and mode: a column of the table. */

@@ -1,7 +1,7 @@
 /** The name of a column (one topology of one engine), and statistics over all its trials. Pure. */
 import { minOf, sum } from '../../../base/platform/arrays.js';
-import type { ColumnIdentity, ColumnResults, CompareResults, Phase, TrialResult } from './results.js';
-import type { Column } from './settings.js';
+import type { ColumnResults, CompareResults, Phase, TrialResult } from './results.js';
+import type { Column, ColumnIdentity } from './settings.js';
 
 export function identityOf({ engine: { name, product, label }, ...column }: Column): ColumnIdentity {
   return { ...column, engine: name, product: product?.name, label };

@@ -1,5 +1,5 @@
 /** Renders a report as JUnit XML: a suite for each topology, and a test case for each fault. Pure. */
-import { CAUSES } from '../verdict/judgment.js';
+import { CAUSES } from '../verdict/causes.js';
 import type { Cell } from '../verdict/scorecard.js';
 import { escape } from './markup-escaping.js';
 import type { Report } from './report.js';

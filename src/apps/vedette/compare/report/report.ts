@@ -3,7 +3,7 @@ import { counted } from '../../../../base/text/format.js';
 import { formatSeconds, listOf, nameOfColumn, triedOf } from '../topology-statistics.js';
 import type { ColumnResults, CompareResults } from '../results.js';
 import { FAULT_TEXTS, isGuarded, type Fault, type Limits } from '../settings.js';
-import { CAUSES, type Cause } from '../verdict/judgment.js';
+import { CAUSES, type Cause } from '../verdict/causes.js';
 import { scorecardOf, type Cell, type Scorecard } from '../verdict/scorecard.js';
 
 export interface Report extends Scorecard {

@@ -34,8 +34,7 @@ import { waitUntil } from '../../../topologies/wait.js';
 import { withoutInherited } from '../../../topologies/inherited-variables.js';
 import { memberConfiguration } from '../../../topologies/serve/member-configuration.js';
 import { startServeMembers } from '../../../topologies/serve/start-serve-group.js';
-import type { RunSettings } from '../results.js';
-import { timeoutMsOf, topologyOf, type Column, type CompareSettings } from '../settings.js';
+import { timeoutMsOf, topologyOf, type Column, type CompareSettings, type RunSettings } from '../settings.js';
 import { configurationOf, electionDelayLines, hasGuards } from './configuration.js';
 import { HARNESS_SIDE } from './faults.js';
 

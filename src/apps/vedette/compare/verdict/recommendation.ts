@@ -1,13 +1,27 @@
 /** Says which topology to choose and when. It knows nothing about the topologies but the figures of their cells. Pure. */
 import { maxOf, sum } from '../../../../base/platform/arrays.js';
 import { formatSeconds, formatShare, listOf } from '../topology-statistics.js';
-import type { Cell } from './scorecard.js';
+import type { Fault } from '../settings.js';
+
+/** The figures of one fault in one topology. */
+export interface Figures {
+  readonly fault: Fault;
+  /** The name of the column. */
+  readonly topology: string;
+  readonly trials: number;
+  /** The longest pause. Null without trials, or if writes never resumed in one. */
+  readonly pauseMs: number | null;
+  /** The mean of the trials; null if it was not measured. */
+  readonly keysAffected: number | null;
+  /** The total of all trials. */
+  readonly lostWrites: number;
+}
 
 interface Criterion {
   readonly name: string;
   readonly goal: string;
   /** A smaller value is better. */
-  readonly valueOf: (cells: readonly Cell[]) => number;
+  readonly valueOf: (cells: readonly Figures[]) => number;
   readonly format: (value: number) => string;
   /** Trials of the same topology may differ by this much. */
   readonly noise: number;
@@ -44,7 +58,7 @@ const CRITERIA: readonly Criterion[] = [
  * Compares all topologies, and then the others without the one that may replace them all.
  * @param alternative the name of `vedette serve`
  */
-export function recommend(cells: readonly Cell[], alternative: string): string[] {
+export function recommend(cells: readonly Figures[], alternative: string): string[] {
   const tried = cells.filter(({ trials }) => trials > 0);
   const names = [...new Set(tried.map(({ topology }) => topology))];
   // Totals can be compared only over faults that each topology has had equally often.
@@ -65,7 +79,7 @@ export function recommend(cells: readonly Cell[], alternative: string): string[]
 }
 
 /** A sentence for each topology that is clearly the best in something. @param only leaves out all sentences about others */
-function advise(cells: readonly Cell[], opening: string, only?: string): string[] {
+function advise(cells: readonly Figures[], opening: string, only?: string): string[] {
   const byTopology = [...Map.groupBy(cells, ({ topology }) => topology)];
   const reasons = new Map<string, string[]>();
   const ties: string[] = [];

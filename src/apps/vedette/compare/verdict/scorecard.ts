@@ -6,9 +6,10 @@ import { maxOf, sum } from '../../../../base/platform/arrays.js';
 import { counted } from '../../../../base/text/format.js';
 import { formatSeconds, formatShare, listOf, nameOfColumn, triedOf } from '../topology-statistics.js';
 import type { ColumnResults, CompareResults } from '../results.js';
-import type { Fault, Limits } from '../settings.js';
-import { CAUSES, findingsOf, judge, type Finding, type Judgment } from './judgment.js';
-import { recommend } from './recommendation.js';
+import type { Limits } from '../settings.js';
+import { CAUSES } from './causes.js';
+import { findingsOf, judge, type Finding, type Judgment } from './judgment.js';
+import { recommend, type Figures } from './recommendation.js';
 
 /** Enough for an election and a client's timeout. A cluster may need twice its failure timeout to agree on a failure. */
 const DEFAULT_PAUSE_MARGIN_MS = 5000;
@@ -17,21 +18,11 @@ const BUSY_STALL_MS = 250;
 /** The trials themselves keep about this many processes running. */
 const TRIAL_LOAD_AVERAGE = 2;
 
-export interface Cell {
-  readonly fault: Fault;
-  /** The name of the column. */
-  readonly topology: string;
+export interface Cell extends Figures {
   /** `measured`: the run is no test. `skipped`: the fault does not apply. `unmeasured`: a trial is missing, or could not be judged. */
   readonly status: Judgment['status'] | 'measured' | 'skipped';
   /** The first cause of a failure or else the pause, and the lost writes. */
   readonly summary: string;
-  readonly trials: number;
-  /** The longest pause. Null without trials, or if writes never resumed in one. */
-  readonly pauseMs: number | null;
-  /** The mean of the trials; null if it was not measured. */
-  readonly keysAffected: number | null;
-  /** The total of all trials. */
-  readonly lostWrites: number;
   readonly findings: readonly Finding[];
   /** Remarks that do not fail the cell, what the trials could not judge, and the reason if the cell has no result. */
   readonly notes: readonly string[];

@@ -18,7 +18,7 @@ import {
   formatSettings,
   MEASURED_LIBRARIES,
 } from '../../../../../../src/apps/vedette/compare/verdict/client-settings.js';
-import { remediesOf } from '../../../../../../src/apps/vedette/compare/verdict/suggested-fixes.js';
+import { remediesOf } from '../../../../../../src/apps/vedette/compare/verdict/causes.js';
 import {
   columnOf,
   END_MS,

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Fault } from '../../../../../../src/apps/vedette/compare/settings.js';
-import { recommend } from '../../../../../../src/apps/vedette/compare/verdict/recommendation.js';
-import type { Cell } from '../../../../../../src/apps/vedette/compare/verdict/scorecard.js';
+import {
+  recommend,
+  type Figures,
+} from '../../../../../../src/apps/vedette/compare/verdict/recommendation.js';
 
 function cell(
   topology: string,
@@ -10,22 +12,11 @@ function cell(
   keysAffected: number | null,
   fault: Fault = 'kill',
   trials = 2,
-): Cell {
-  return {
-    topology,
-    fault,
-    status: 'measured',
-    summary: '',
-    trials,
-    pauseMs,
-    lostWrites,
-    keysAffected,
-    findings: [],
-    notes: [],
-  };
+): Figures {
+  return { topology, fault, trials, pauseMs, lostWrites, keysAffected };
 }
 
-test.each<[string, Cell[], string[]]>([
+test.each<[string, Figures[], string[]]>([
   [
     'names what each topology is best at',
     [cell('A', 1100, 400, 1), cell('B', 2000, 100, 0.6), cell('serve', 400, 0, 1)],

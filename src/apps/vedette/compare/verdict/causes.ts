@@ -1,8 +1,30 @@
-/** What to change for each cause. test/integration/compare-remedies.test.ts applies each remedy. Backticks enclose code. Pure. */
+/** The causes of failures and their remedies. test/integration/compare-remedies.test.ts applies each remedy. Backticks enclose code. Pure. */
 import type { ColumnResults, TrialResult } from '../results.js';
 import { isDurable, needsFailover } from '../settings.js';
-import type { Cause } from './judgment.js';
 import { formatSettings, measuredAs } from './client-settings.js';
+
+/** The label of a cell, and the heading in a report. The order is that of a report: causes before their effects. */
+export const CAUSES = {
+  'no-failover': ['no failover', 'The servers did not get a new master'],
+  exited: ['exited', 'The program exited'],
+  refused: ['refused', 'The new master refused the writes'],
+  stuck: ['stuck', 'The client was stuck until the fault ended'],
+  'never-asked': ['never asked', 'The client never asked for the new master'],
+  'former-master': ['old master', 'The client kept writing to the former master'],
+  'empty-restart': ['emptied', 'The master restarted without its data'],
+  'second-promotion': ['second promotion', 'The servers promoted another master than the fault called for'],
+  power: ['not on disk', 'Acknowledged writes were not on disk'],
+  unreplicated: ['lost', 'Writes were lost by asynchronous replication'],
+  lost: ['lost', 'Acknowledged writes were lost'],
+  repeated: ['ran twice', 'The client repeated a write that had run'],
+  unchecked: ['unchecked', 'Some writes could not be checked'],
+  check: ['check', 'Your check failed'],
+  'slow-servers': ['slow servers', 'The servers took too long'],
+  'slow-client': ['slow client', 'The client was slow to follow'],
+  slow: ['slow', 'The pause was too long'],
+  errors: ['errors', 'Too many operations failed'],
+} as const satisfies Record<string, readonly [label: string, title: string]>;
+export type Cause = keyof typeof CAUSES;
 
 export const REMEDIES = {
   timeout:
