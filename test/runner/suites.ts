@@ -132,8 +132,8 @@ export const PARTS = {
   tools: [
     ...within(
       'integration',
-      'up-directory up-end up-serve up-tls tls-topologies cluster-topology durable-topologies topology-proxy',
-      'control-topologies compare-exec compare-faults compare-programs compare-remedies blocking-lines',
+      'serve-group-library up-directory up-end up-serve up-tls tls-topologies cluster-topology durable-topologies topology-proxy',
+      'control-topologies compare-exec compare-faults compare-mac compare-programs compare-remedies blocking-lines',
       'cli-timeout cluster-cli-data cluster-cli-fix cluster-cli-hidden-keys cluster-cli-moves',
     ),
     ...within('differential', 'cli-modes cli-redirections cli-terminal cluster-cli'),

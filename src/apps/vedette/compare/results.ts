@@ -4,7 +4,7 @@
  *
  * All times are milliseconds. Fields named `atMs` count from the fault.
  */
-import type { Durability, ElectionDelay, Fault, Limits, Mode, Variant } from './settings.js';
+import type { ColumnIdentity, Fault, Limits, RunSettings } from './settings.js';
 
 export const SCHEMA = 'vedette-compare/1';
 
@@ -12,29 +12,14 @@ export interface CompareResults {
   readonly schema: typeof SCHEMA;
   /** ISO 8601, UTC. */
   readonly startedAt: string;
-  readonly settings: {
+  readonly settings: RunSettings & {
     /** The first of `faults`. */
     readonly fault: Fault;
-    readonly faults: readonly Fault[];
-    readonly trials: number;
-    readonly downAfterMs: number;
-    readonly rate: number;
-    readonly clients: number;
-    readonly tls: boolean;
-    /** Present with `--guards`. */
-    readonly guards?: boolean;
-    /** The cluster's node timeout, present only if it differs from `downAfterMs`. */
-    readonly nodeTimeoutMs?: number;
-    /** The command of `--exec`. With it `rate` and `clients` do not apply. */
-    readonly command?: string;
-    readonly holdMs?: number;
-    /** The command of `--check`. */
-    readonly check?: string;
     readonly limits?: Limits;
     readonly commandLine?: string;
     /** The user's configuration files. */
     readonly files?: readonly string[];
-    /** Sentences that describe every difference from the user's configuration files. */
+    /** Sentences that describe the differences from the user's configuration files, apart from those that define a column. */
     readonly changes?: readonly string[];
   };
   readonly environment: {
@@ -48,25 +33,16 @@ export interface CompareResults {
   readonly columns: readonly ColumnResults[];
 }
 
-export interface ColumnResults {
+export interface ColumnResults extends ColumnIdentity {
   readonly fault: Fault;
-  readonly mode: Mode;
-  readonly engine: 'vedette' | 'stock';
-  /** The product of a stock engine: `Redis` or `Valkey`. Absent means Redis. */
-  readonly product?: string;
-  /** Stands for `engine` in the names of columns, for example `Valkey 9.1.0`. */
-  readonly label?: string;
-  /** Null if the run does not compare durability modes. The column is then not durable. */
-  readonly durability: Durability | null;
-  /** Null with Sentinel. */
-  readonly electionDelay: ElectionDelay | null;
-  readonly variant?: Variant;
   /** The version that the servers report, for example `7.2.0`. Null when the column was skipped. */
   readonly version: string | null;
   /** Why the fault does not apply to this column; null if it applies. */
   readonly skipped: string | null;
   /** Why a trial could not be run. */
   readonly problem?: string;
+  /** The number of trials that were discarded, because their fault did not happen as intended. */
+  readonly discarded?: number;
   /** The steps that the configuration implies. */
   readonly budget: readonly BudgetStep[];
   readonly trials: readonly TrialResult[];
@@ -84,6 +60,8 @@ export interface TrialResult {
   readonly windowMs: number | null;
   /** Like `windowMs`, for the keys of other masters; null when there are none (Sentinel). */
   readonly otherKeysWindowMs: number | null;
+  /** The share of the keys written during `windowMs` whose write failed, or waited until its end. Absent with `--exec`. */
+  readonly keysAffected?: number;
   readonly writes: {
     readonly acknowledged: number;
     readonly failed: number;
@@ -119,7 +97,8 @@ export interface TrialResult {
   readonly program?: ProgramResult;
   /** Only with `--check`. */
   readonly check?: CheckResult;
-  readonly evidence: Evidence;
+  /** Absent in the results of 0.6.0 and earlier. */
+  readonly evidence?: Evidence;
 }
 
 /** The observations from which the causes of a failure are derived. They do not depend on the limits. */
@@ -132,6 +111,8 @@ export interface Evidence {
   readonly hasNoMaster: boolean;
   /** Null if the client followed the failover while the fault lasted, or resumed all its writes without one. */
   readonly stuck: Stuck | null;
+  /** Only with `--exec`: the work of a connection that was not used again in time, so that the trial cannot tell whether it follows. */
+  readonly idle?: string;
   /** Only with `--exec`: the program's usual time from one write to the next. */
   readonly intervalMs?: number;
   /** Only with `--exec`: the kinds of writes that the program sent before the fault, and never after it. */
@@ -157,7 +138,7 @@ export interface Stuck {
    * - `silent`: none of these.
    */
   readonly state: 'waiting' | 'former-master' | 'never-asked' | 'refused' | 'silent';
-  /** The command that the client waited for or stopped sending, or the code of the error that it got. */
+  /** The command that the client waited for stopped sending or sent to the former master, or the code of the error that it got. */
   readonly detail?: string;
   /** Set if the client's other commands did reach the new master. */
   readonly isPartial?: true;
@@ -167,9 +148,10 @@ export interface Stuck {
  * - `former-master`: acknowledged by the former master after the promotion;
  * - `unreplicated`: acknowledged before the promotion, and never got to the new master;
  * - `empty-restart`: the master restarted without it, or acknowledged it between its restart and the promotion;
+ * - `second-promotion`: lost in a promotion that followed the first one, or that replaced another master than the faulted one;
  * - `power`: no server had it on disk.
  */
-export type Loss = 'former-master' | 'unreplicated' | 'empty-restart' | 'power';
+export type Loss = 'former-master' | 'unreplicated' | 'empty-restart' | 'second-promotion' | 'power';
 
 export type Unchecked = 'unpaired' | 'refused' | 'evicted' | 'keyless' | 'unreadable';
 
@@ -211,20 +193,21 @@ export interface LatencyPoint {
   readonly ms: number;
 }
 
-export const PHASES = [
-  'suspected',
-  'confirmed',
-  'scheduled',
-  'election',
-  'vote',
-  'elected',
-  'promoted',
-  'announced',
-  'first-write',
-  'clients-moved',
-  'rejoined',
-] as const;
-export type Phase = (typeof PHASES)[number];
+/** The phases with their labels. Those are short, because they share a line of 80 characters with four columns of figures. */
+export const PHASES = {
+  suspected: 'first suspicion',
+  confirmed: 'down (ODOWN, FAIL)',
+  scheduled: 'election scheduled',
+  election: 'election started',
+  vote: 'first vote',
+  elected: 'elected',
+  promoted: 'promoted',
+  announced: 'clients notified',
+  'first-write': 'writes resumed',
+  'clients-moved': 'all clients moved',
+  rejoined: 'old master back',
+} as const;
+export type Phase = keyof typeof PHASES;
 
 export interface PhaseMark {
   readonly phase: Phase;

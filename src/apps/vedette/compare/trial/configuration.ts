@@ -1,27 +1,22 @@
 /** Adapts the user's configuration for a trial, and lists all differences for the report. Pure. */
-import { linesWith } from '../../../topologies/configuration.js';
-import { GUARDS, guardSetting } from '../../../topologies/data-loss-guard-setting.js';
+import { GUARDS } from '../../../topologies/data-loss-guard-setting.js';
 import { CONTROL_USER, lastValue, type LineArgs } from '../../../topologies/imported/imported-logins.js';
-import {
-  textOfLines,
-  type ImportedConfiguration,
-} from '../../../topologies/imported/imported-configuration.js';
-import { memberConfiguration } from '../../up/up-serve.js';
-import { identityOf, nameOfColumn } from '../topology-statistics.js';
+import type { ImportedConfiguration } from '../../../topologies/imported/imported-configuration.js';
+import { memberConfiguration } from '../../../topologies/serve/member-configuration.js';
 import { MARKER_PREFIX } from '../program/recorded-traffic.js';
-import { columnsOf, type Column, type CompareSettings } from '../settings.js';
+import { columnsOf, usualElectionDelay, type Column, type CompareSettings } from '../settings.js';
 
 /** Null if the user gave no configuration files. */
 export function configurationOf(
   { engine: { imported }, variant }: Column,
-  { program }: Pick<CompareSettings, 'program'>,
+  { command }: Pick<CompareSettings, 'command'>,
 ): ImportedConfiguration | null {
   if (imported === undefined) return null;
   const isKept = ([name]: LineArgs): boolean => variant !== 'guarded' || name !== GUARDS;
   const serverLines = imported.serverLines.filter(isKept);
   return {
     ...imported,
-    serverLines: program === undefined ? serverLines : allowingMarkers(serverLines),
+    serverLines: command === undefined ? serverLines : allowingMarkers(serverLines),
     sentinelLines: imported.sentinelLines.filter(isKept),
   };
 }
@@ -32,6 +27,21 @@ function allowingMarkers(lines: readonly LineArgs[]): LineArgs[] {
     .map((args) => (args[0] === 'user' ? [...args, `(+setbit ~${MARKER_PREFIX}*)`] : args));
 }
 
+/** Undefined leaves the decision to the product's default. */
+export function hasGuards(
+  { variant, defaults }: Column,
+  settings: Pick<CompareSettings, 'guards'>,
+): boolean | undefined {
+  if (variant === 'guarded' || settings.guards === true) return true;
+  return defaults === 'vedette' ? undefined : false;
+}
+
+/** A line only where the column differs from the product's default, or from the user's file. */
+export function electionDelayLines({ engine, electionDelay }: Column): string[] {
+  const isUsual = engine.name === 'stock' || [null, usualElectionDelay(engine, true)].includes(electionDelay);
+  return isUsual ? [] : [`cluster-election-delay ${electionDelay}`];
+}
+
 /** Whether an acknowledged write can be in a file that is not synced yet. Snapshots are synced before they count. */
 export function hasUnsyncedWrites({ engine: { imported }, variant }: Column): boolean {
   const setting = (name: string): string | undefined =>
@@ -39,9 +49,9 @@ export function hasUnsyncedWrites({ engine: { imported }, variant }: Column): bo
   return variant !== 'served' && setting('appendonly') === 'yes' && setting('appendfsync') !== 'always';
 }
 
-/** Sentences that describe how the members' configuration differs from the user's files; empty without files. */
+/** Sentences that describe how the members' configuration differs from the user's files, apart from what defines a column; empty without files. */
 export function changesOf(settings: CompareSettings): string[] {
-  const { overridesTimeouts, downAfterMs, nodeTimeoutMs = downAfterMs, program } = settings;
+  const { overridesTimeouts, downAfterMs, nodeTimeoutMs = downAfterMs, command } = settings;
   const columns = columnsOf(settings);
   const imported = columns[0].engine.imported;
   if (imported === undefined) return [];
@@ -55,48 +65,18 @@ export function changesOf(settings: CompareSettings): string[] {
     [lacks('save'), 'Without a save line, Sentinel and Cluster servers take no snapshots.'],
     [lacks('repl-diskless-sync-delay'), 'repl-diskless-sync-delay is 0.'],
     [true, `Each server and sentinel gets the user ${CONTROL_USER}, with a random password.`],
-    [program !== undefined, `Every user may send SETBIT for the keys ${MARKER_PREFIX}*.`],
+    [command !== undefined, `Every user may send SETBIT for the keys ${MARKER_PREFIX}*.`],
   ];
-  const all = [
-    ...columns.flatMap(({ engine }) => engine.imported?.notes ?? []),
-    ...changes.filter(([applies]) => applies).map(([, text]) => text),
-    ...columns.flatMap((column) => {
-      const columnChanges = columnChangesOf(column, settings, column.engine.imported ?? imported);
-      const name = nameOfColumn({ ...column, ...identityOf(column.engine) });
-      return columnChanges.length === 0 ? [] : [`${name}: ${columnChanges.join('; ')}.`];
-    }),
+  const { managed } = memberConfiguration(imported);
+  const served = [
+    overridesTimeouts ? `--down-after ${downAfterMs}` : 'its default timeouts',
+    'an append-only file with appendfsync always',
+    ...(imported.master === null ? [] : ["no line of the sentinel's file"]),
+    ...(managed.length === 0 ? [] : [`left out, because the members manage them: ${managed.join(', ')}`]),
   ];
-  return [...new Set(all)];
-}
-
-function columnChangesOf(
-  column: Column,
-  settings: CompareSettings,
-  imported: ImportedConfiguration,
-): string[] {
-  const { variant, mode, durability, electionDelay, engine } = column;
-  if (engine.name === 'stock') return [];
-  if (variant === 'served') {
-    const { managed } = memberConfiguration(imported);
-    return [
-      settings.overridesTimeouts ? `--down-after ${settings.downAfterMs}` : 'its default timeouts',
-      'an append-only file with appendfsync always',
-      ...(imported.master === null ? [] : ["no line of the sentinel's file"]),
-      ...(managed.length === 0 ? [] : [`left out, because the members manage them: ${managed.join(', ')}`]),
-    ];
-  }
-  const hasOwnGuards = variant !== 'guarded' && lastValue(imported.serverLines, GUARDS) !== undefined;
-  const given = guardSetting(
-    { hasGuards: variant === 'guarded' || settings.hasGuards === true, isDurable: durability === 'durable' },
-    'vedette',
-    textOfLines(imported.serverLines),
-  );
   return [
-    ...(hasOwnGuards ? [] : linesWith(given)),
-    ...(durability === 'durable' ? ['min-replicas-to-acknowledge 1'] : []),
-    ...(electionDelay === 'fast' ? ['cluster-election-delay fast'] : []),
-    ...(variant === 'early' || variant === 'proxied'
-      ? [`${mode === 'cluster' ? 'cluster-' : ''}down-when-refused yes`]
-      : []),
+    ...new Set(columns.flatMap(({ engine }) => engine.imported?.notes ?? [])),
+    ...changes.filter(([applies]) => applies).map(([, text]) => text),
+    ...(settings.topologies.includes('serve') ? [`vedette serve: ${served.join('; ')}.`] : []),
   ];
 }

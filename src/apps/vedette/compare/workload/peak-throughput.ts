@@ -3,13 +3,12 @@
  * has a reply. A trial itself sends at a fixed rate, which shows latencies but not this limit.
  */
 import type { Platform } from '../../../../base/platform/platform.js';
-import type { WorkloadClient } from './workload.js';
+import type { WorkloadClient } from '../../../topologies/clients/client-connection.js';
 
 /** The number of writes that each client keeps in flight, like a service with many concurrent requests. */
 const WRITES_IN_FLIGHT = 10;
 const WARM_UP_MS = 500;
 const MEASURED_MS = 1000;
-export const FULL_SPEED_MS = WARM_UP_MS + MEASURED_MS;
 const RETRY_DELAY_MS = 10;
 /** The writes repeat these keys, so that they need little memory. */
 const KEY_COUNT = 1000;

@@ -1,8 +1,30 @@
-/** What to change for each cause. test/integration/compare-remedies.test.ts applies each remedy. Backticks enclose code. Pure. */
+/** The causes of failures and their remedies. test/integration/compare-remedies.test.ts applies each remedy. Backticks enclose code. Pure. */
 import type { ColumnResults, TrialResult } from '../results.js';
 import { isDurable, needsFailover } from '../settings.js';
-import type { Cause } from './failure-causes.js';
 import { formatSettings, measuredAs } from './client-settings.js';
+
+/** The label of a cell, and the heading in a report. The order is that of a report: causes before their effects. */
+export const CAUSES = {
+  'no-failover': ['no failover', 'The servers did not get a new master'],
+  exited: ['exited', 'The program exited'],
+  refused: ['refused', 'The new master refused the writes'],
+  stuck: ['stuck', 'The client was stuck until the fault ended'],
+  'never-asked': ['never asked', 'The client never asked for the new master'],
+  'former-master': ['old master', 'The client kept writing to the former master'],
+  'empty-restart': ['emptied', 'The master restarted without its data'],
+  'second-promotion': ['second promotion', 'The servers promoted another master than the fault called for'],
+  power: ['not on disk', 'Acknowledged writes were not on disk'],
+  unreplicated: ['lost', 'Writes were lost by asynchronous replication'],
+  lost: ['lost', 'Acknowledged writes were lost'],
+  repeated: ['ran twice', 'The client repeated a write that had run'],
+  unchecked: ['unchecked', 'Some writes could not be checked'],
+  check: ['check', 'Your check failed'],
+  'slow-servers': ['slow servers', 'The servers took too long'],
+  'slow-client': ['slow client', 'The client was slow to follow'],
+  slow: ['slow', 'The pause was too long'],
+  errors: ['errors', 'Too many operations failed'],
+} as const satisfies Record<string, readonly [label: string, title: string]>;
+export type Cause = keyof typeof CAUSES;
 
 export const REMEDIES = {
   timeout:
@@ -48,10 +70,10 @@ export function remediesOf(cause: Cause, column: ColumnResults, trial: TrialResu
 
 export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }: TrialResult): Remedy[] {
   const { fault, variant } = column;
-  const { stuck, blockingLines, unchecked } = evidence;
+  const { stuck = null, blockingLines = [], unchecked = {} } = evidence ?? {};
   const when = (condition: boolean, ...remedies: Remedy[]): Remedy[] => (condition ? remedies : []);
   const proxy = when(variant !== 'proxied', 'proxy');
-  const guards = when(variant !== 'guarded' && !isDurable(column), 'guards');
+  const guards = when(column.defaults === 'redis' || column.engine === 'stock', 'guards');
   const durable = when(!isDurable(column), 'durable');
   const isIsolated = fault === 'split-brain' || fault === 'partition-master';
   switch (cause) {
@@ -61,7 +83,7 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
     case 'never-asked':
       return ['discovery', ...proxy];
     case 'former-master':
-      if (stuck?.detail === 'READONLY') return ['discovery', ...proxy];
+      if (stuck?.isPartial) return ['discovery', ...proxy];
       if (fault === 'split-brain') return durable;
       if (fault === 'manual') return [...when(stuck !== null, 'discovery'), ...guards, ...durable];
       // The former master was down, and the client reconnected to it.
@@ -73,6 +95,7 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
         ...when(isIsolated && column.mode === 'sentinel', 'min-replicas'),
       ];
     case 'lost':
+    case 'second-promotion':
       return durable;
     case 'empty-restart':
       return [...guards, ...durable, 'fsync'];
@@ -102,6 +125,7 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
         ...when('evicted' in unchecked, 'eviction'),
       ];
     case 'check':
+    case 'slow':
       return [];
   }
 }
