@@ -39,7 +39,7 @@ export interface MemberComponents {
   readonly repair: RepairController;
 }
 
-type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 'trouble'>;
+type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 'silentBackups' | 'trouble'>;
 
 export function buildLocalReport(components: MemberComponents, status: MemberStatus): Report {
   const { settings, memberDirectory } = components;
@@ -81,6 +81,7 @@ export function buildLocalReport(components: MemberComponents, status: MemberSta
     access: accessReport(components),
     changedSettings: components.ledger.changedSettings,
     backup: status.backup,
+    silentBackups: status.silentBackups,
     slowLogSerial: components.exchange.slowLog.serial || undefined,
     isReady: status.isReady,
     trouble: status.trouble,

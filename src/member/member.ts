@@ -52,6 +52,7 @@ import type { DataEvidence } from './model/dataset-identity.js';
 import { ServeError } from './model/errors.js';
 import { addressOf, isSharded, serverName } from './model/member-list.js';
 import type { MemberCondition } from './model/status-conditions.js';
+import { SilentBackups } from './model/backup-knowledge.js';
 import { UNLIMITED_PROCESS } from './model/process-limits.js';
 import { blockerCondition, type Group, type Report, type Blocker } from './model/status-report.js';
 import { ReconcileScheduler } from './model/reconcile-scheduler.js';
@@ -89,6 +90,7 @@ export class Member {
   private readonly groupLogger: GroupLogger;
   private readonly peers: Peers;
   private readonly exchange: PeerExchange;
+  private readonly silentBackups = new SilentBackups();
   private readonly relay: TunnelRelay;
   private readonly port: PeerPort;
   private readonly servers: Servers;
@@ -285,7 +287,15 @@ export class Member {
 
   get report(): Report {
     const { phase, isReady, isLeaving, backup, blocker } = this;
-    return buildLocalReport(this.components, { phase, isReady, isLeaving, backup, trouble: blocker });
+    const silentBackups = this.silentBackups.current;
+    return buildLocalReport(this.components, {
+      phase,
+      isReady,
+      isLeaving,
+      backup,
+      silentBackups,
+      trouble: blocker,
+    });
   }
 
   /** The reports of the other members that are reachable. */
@@ -392,6 +402,10 @@ export class Member {
     if (this.listener === null) return;
     this.isSettled = false;
     settings.list = settings.currentList?.() ?? settings.list;
+    this.silentBackups.update(
+      settings.list.names.filter((name) => name !== settings.self),
+      this.peers.reports,
+    );
     this.reconcileMembership();
     this.publish();
     const isAnySlow = this.servers.supervisors.some(({ stallMonitor }) => stallMonitor.isSlowOrStalled);

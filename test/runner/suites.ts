@@ -38,7 +38,7 @@ const CHANGE = [
   ...within(
     'unit/operations/monitoring',
     'load/workload-reader',
-    'model/findings/clock-skew model/findings/low-disk-space',
+    'model/rules/machines.clocks model/rules/machines.disks',
   ),
 ];
 
@@ -52,7 +52,7 @@ export const PARTS = {
   seeds: within(
     'simulation',
     'seeds/pairs/ verdict-seeds advice-seeds volume-seeds growth',
-    'verdict advice operator',
+    'verdict advice headline operator',
   ),
   // Property tests over all commands, all directives, and large or damaged snapshots.
   properties: within(
@@ -85,7 +85,7 @@ export const PARTS = {
     ),
     ...within(
       'unit/operations/monitoring',
-      'one-finding-per-cause',
+      'one-finding-per-cause history/outages.members',
       'findings-name-the-true-cause two-causes waiting-group model/predicted-next-failure model/advice/safe-advice',
     ),
   ],
@@ -110,6 +110,7 @@ export const PARTS = {
   mistakes: within(
     'integration',
     'mistakes/ verdict-with-stock prometheus dashboard-faults dashboard-connection',
+    'dashboard-controls dashboard-history dashboard-backup',
   ),
   // Restores, MinIO and the faults of other providers, and a careless operator in virtual time.
   backups: [
@@ -118,15 +119,21 @@ export const PARTS = {
   ],
   // `vedette migrate` from Redis, Valkey and Vedette, with a kill in each step.
   migrations: [
-    ...within('simulation/migration', 'migration datasets fence served-groups'),
-    ...within('integration/migration', 'safety steps sharding other-sources old-redis managed-services'),
+    ...within(
+      'simulation/migration',
+      'migration datasets fence served-groups forwarding/steps forwarding/random',
+    ),
+    ...within(
+      'integration/migration',
+      'safety steps forwarding sharding other-sources old-redis managed-services',
+    ),
   ],
   // Further cases of `up`, `control`, `compare`, `vedette-cli` and the cluster manager.
   tools: [
     ...within(
       'integration',
-      'up-directory up-end up-serve up-tls tls-topologies cluster-topology durable-topologies topology-proxy',
-      'control-topologies compare-exec compare-faults compare-programs compare-remedies blocking-lines',
+      'serve-group-library up-directory up-end up-serve up-tls tls-topologies cluster-topology durable-topologies topology-proxy',
+      'control-topologies compare-exec compare-faults compare-mac compare-programs compare-remedies blocking-lines',
       'cli-timeout cluster-cli-data cluster-cli-fix cluster-cli-hidden-keys cluster-cli-moves',
     ),
     ...within('differential', 'cli-modes cli-redirections cli-terminal cluster-cli'),

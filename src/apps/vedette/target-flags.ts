@@ -111,9 +111,20 @@ export async function accessByAddress(
     const direct = accessToSeeds(platform, flags, addresses);
     return { ...direct, target: { ...direct.target, mode: 'standalone' } };
   }
-  if (modes.includes('proxy') && !(await areSentinels(names.map((name) => addressOf(name, 'sentinel'))))) {
+  const sentinelPorts = names.map((name) => addressOf(name, 'sentinel'));
+  const hasSentinels = await areSentinels(sentinelPorts);
+  if (modes.includes('proxy') && !hasSentinels) {
     const text = `${names[modes.indexOf('proxy')]} is a proxy of a group, but ${access.absence}. Name a member, and open that port.`;
     throw new ServeError('NO_ANSWER', text);
+  }
+  // Only a proxy or a server shows a member, because its port for Sentinel clients looks like any sentinel.
+  if (hasSentinels && !modes.includes('proxy')) {
+    const kinds = await Promise.all(
+      names.map((name) =>
+        serverKind(machine, addressOf(name, 'server'), target.serverCredentials, flags.timeout),
+      ),
+    );
+    if (!kinds.includes('managed')) return accessToSeeds(platform, flags, sentinelPorts);
   }
   if (absentMember === 'fail') throw new ServeError('NO_ANSWER', access.absence);
   return access;

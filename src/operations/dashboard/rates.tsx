@@ -1,5 +1,5 @@
 /** Rates over time as charts, and the load of `vedette up`. */
-import type { Chart as ChartClass } from 'chart.js';
+import type { Chart as ChartClass, Scale } from 'chart.js';
 import { useEffect, useRef } from 'preact/hooks';
 import { formatDuration } from '../../base/text/format.js';
 import type { LabState } from '../monitoring/web/dashboard-messages.js';
@@ -9,6 +9,21 @@ import type { Act } from './lab.js';
 declare const Chart: typeof ChartClass;
 
 const TIME = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
+
+const LABEL_STEPS_MS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600].map((seconds) => seconds * 1000);
+/** The room for one label and a gap, in multiples of the font size. */
+const LABEL_WIDTH_EM = 9;
+
+/** Labels round times at equal distances, because Chart.js also labels the end of the data, however close that is to the last label. */
+function placeTimeLabels(scale: Scale): void {
+  const { min, max, chart } = scale;
+  const minStepMs =
+    ((max - min) * LABEL_WIDTH_EM * (Chart.defaults.font.size ?? 12)) / Math.max(1, chart.width);
+  const stepMs = LABEL_STEPS_MS.find((each) => each >= minStepMs) ?? minStepMs;
+  scale.ticks = [];
+  for (let value = Math.ceil(min / stepMs) * stepMs; value <= max; value += stepMs)
+    scale.ticks.push({ value });
+}
 
 interface Line {
   readonly label: string;
@@ -24,8 +39,7 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
     Chart.defaults.color = '#808890';
     const grid = { color: '#80808030' };
     const ticks = {
-      maxTicksLimit: 4,
-      includeBounds: false,
+      autoSkip: false,
       maxRotation: 0,
       callback: (ms: number | string) => TIME.format(Number(ms)),
     };
@@ -36,7 +50,10 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
         animation: false,
         maintainAspectRatio: false,
         plugins: { legend: { display: lines.length > 1, labels: { boxHeight: 0 } } },
-        scales: { x: { type: 'linear', bounds: 'data', grid, ticks }, y: { min: 0, grid } },
+        scales: {
+          x: { type: 'linear', bounds: 'data', grid, ticks, afterBuildTicks: placeTimeLabels },
+          y: { min: 0, grid },
+        },
       },
     });
     chart.current.data.datasets = lines.map(({ label, color, points }) => ({

@@ -22,6 +22,7 @@ export class ActiveLink {
   readonly inspector: LinkStatusQuery;
   readonly watch: LinkLivenessMonitor;
   private hasCheckedLogin = false;
+  private readonly migrationRouteCount: number | null;
 
   constructor(
     private readonly clientContext: ClientContext,
@@ -30,6 +31,7 @@ export class ActiveLink {
     owner: ActiveLinkOwner,
   ) {
     const { context } = clientContext;
+    this.migrationRouteCount = server.context.isSource ? (context.forwarding?.changeCount ?? null) : null;
     const events: RouterEvents = {
       translateReply: (reply) => this.sender.translateReply(reply),
       onRejected: (reply) => owner.onRejected(reply),
@@ -58,6 +60,12 @@ export class ActiveLink {
   /** After a refused command nothing more is sent. */
   get isRefused(): boolean {
     return this.link.reader.refused !== null;
+  }
+
+  /** Whether the refusal may come from the fence of a migration of whose switch the proxy has not heard. */
+  get mayHaveMissedSwitch(): boolean {
+    const { forwarding } = this.clientContext.context;
+    return this.link.reader.mayHaveMetFence && this.migrationRouteCount === forwarding?.changeCount;
   }
 
   /** Whether all commands that were sent have their complete replies. */
@@ -148,6 +156,8 @@ export class ActiveLink {
       discarded: this.sender.discarded,
       marksRefusals: this.session.marksRefusals,
       blame,
+      wasInterrupted: link.reader.hasInterrupted,
+      migrationRouteCount: this.migrationRouteCount,
     };
   }
 }

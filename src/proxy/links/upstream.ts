@@ -452,12 +452,21 @@ export class Upstream implements ActiveLinkOwner, SetupOwner {
   }
 
   private connect(): void {
-    const { clientContext, preferred } = this;
-    const { route } = clientContext;
-    const server = preferred !== null && route.verdictOn(preferred) === 'use' ? preferred : route.choose();
+    const { clientContext } = this;
+    const server = this.nextServer();
     if (server === null) return;
     this.preferred = null;
     this.enter({ phase: 'preparing', activeLink: new ActiveLink(clientContext, this.session, server, this) });
+  }
+
+  private nextServer(): MonitoredServer | null {
+    const { preferred } = this;
+    const { route, context } = this.clientContext;
+    // Only the side of a session knows the outcome of its commands, even if a migration has closed that side since.
+    const sessionServer = this.lost === null ? null : this.session.server;
+    const side = sessionServer && context.forwarding?.sideWith(sessionServer);
+    if (side !== null && side !== undefined) return side.choose();
+    return preferred !== null && route.verdictOn(preferred) === 'use' ? preferred : route.choose();
   }
 
   private dropLink(reason: string): void {

@@ -10,11 +10,17 @@ import { platform } from './harness.mjs';
  * @param openLoad other clients than the built-in ones
  */
 export async function measureKills(flags, isWanted = () => true, openLoad = undefined) {
-  const given = await completeSettings(platform, { rate: 500, clients: 10, engine: ['vedette'], ...flags });
+  const given = await completeSettings(platform, {
+    fault: ['kill'],
+    rate: 500,
+    clients: 10,
+    engine: ['vedette'],
+    ...flags,
+  });
   const settings = { ...given, waitsForRejoin: false };
   const plan = (await planOf(platform, settings)).filter(({ column }) => isWanted(column));
-  const events = { onTrial: ({ column }, number) => console.error(`trial ${number}: ${column.mode}`) };
-  const { results, endedBy } = await runComparison(platform, settings, plan, events, openLoad);
+  const onTrial = ({ column }, number) => console.error(`trial ${number}: ${column.mode}`);
+  const { results, endedBy } = await runComparison(platform, settings, plan, onTrial, openLoad);
   if (endedBy !== null) throw endedBy;
   for (const { problem } of results.columns) if (problem !== undefined) throw new Error(problem);
   return results.columns;

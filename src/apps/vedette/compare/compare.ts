@@ -1,15 +1,11 @@
 /** `vedette compare`: runs the trials, and reports the results on the terminal and in files. */
-import { sum } from '../../../base/platform/arrays.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
-import { counted } from '../../../base/text/format.js';
+import { counted, formatDuration } from '../../../base/text/format.js';
 import { LabError } from '../../topologies/errors.js';
 import { printNotes } from '../configuration-flags.js';
 import type { OutputPrinter } from '../output-printer.js';
 import { statusOfSignal } from '../signals.js';
-import { wrapText } from '../text-layout.js';
-import { withoutSecrets } from './command-line-format.js';
-import { expectedTrialMs, formatEstimate } from './run-time-estimate.js';
 import { identityOf, nameOfColumn, triedOf } from './topology-statistics.js';
 import { requireWritable, writeOutputs, type Outputs } from './outputs.js';
 import { Progress } from './progress.js';
@@ -20,11 +16,15 @@ import type { CompareResults } from './results.js';
 import { planOf, runComparison } from './run.js';
 import type { CompareSettings, Limits } from './settings.js';
 import { Interrupted } from './trial/interruption.js';
-import { exitStatusOf } from './verdict/scorecard.js';
+
+/** A trial takes about this long beside its failure timeout, and so much longer on average if it waits for the former master. */
+const TRIAL_MS = 8000;
+const REJOIN_MS = 4000;
 
 /** The command-line settings that do not concern the trials. */
 export interface Request {
   readonly outputs: Outputs;
+  readonly isVerbose: boolean;
   readonly limits: Limits;
   /** The command line, with passwords removed. */
   readonly commandLine: string;
@@ -36,8 +36,9 @@ export async function compare(
   terminal: Terminal,
   screen: OutputPrinter,
   settings: CompareSettings,
-  { outputs, ...described }: Request,
+  request: Request,
 ): Promise<number> {
+  const { outputs, limits, commandLine } = request;
   const files = settings.engines[0].imported?.paths ?? [];
   requireWritable(platform, outputs, files);
   const plan = await planOf(platform, settings);
@@ -49,29 +50,28 @@ export async function compare(
     );
   }
   printNotes(screen, [...new Set(settings.engines.flatMap(({ imported }) => imported?.notes ?? []))]);
-  const roundMs = planned.map(({ fault, column }) => expectedTrialMs(fault, column, settings));
-  const expectedMs = Array.from({ length: settings.trials }, () => roundMs).flat();
-  const announcement =
-    `${counted(expectedMs.length, 'trial')} of ${settings.faults.join(', ')}, about ${formatEstimate(sum(expectedMs))} in total. ` +
-    'Ctrl-C stops early and reports the completed trials.\n';
-  for (const line of wrapText(announcement)) screen.line(line);
-  const progress = new Progress(terminal, platform, expectedMs);
-  const run = await runComparison(platform, settings, plan, {
-    onTrial: ({ fault, column }, number) =>
-      progress.begin(
-        `trial ${number}: ${nameOfColumn({ ...column, ...identityOf(column.engine) })}, ${fault}`,
-      ),
-    onTrialEnd: (isMade) => progress.finish(isMade),
-  }).finally(() => progress.end());
-  const { command, check } = run.results.settings;
-  const hidden = { command: command && withoutSecrets(command), check: check && withoutSecrets(check) };
-  const results = { ...run.results, settings: { ...run.results.settings, ...described, files, ...hidden } };
+  const count = planned.length * settings.trials;
+  const trialMs = TRIAL_MS + 2 * settings.downAfterMs + (settings.waitsForRejoin ? REJOIN_MS : 0);
+  screen.line(
+    `${counted(count, 'trial')}, about ${formatDuration(count * trialMs)}. Ctrl-C stops early and reports the completed trials.\n`,
+  );
+  const progress = new Progress(terminal, platform, count, trialMs);
+  const run = await runComparison(platform, settings, plan, (cell, number) =>
+    progress.begin(
+      (number - 1) * planned.length + planned.indexOf(cell),
+      `trial ${number}: ${nameOfColumn(identityOf(cell.column))}, ${cell.fault}`,
+    ),
+  ).finally(() => progress.end());
+  const results = {
+    ...run.results,
+    settings: { ...run.results.settings, limits, commandLine, files },
+  };
   const { endedBy } = run;
   const isEmpty = triedOf(results).length === 0;
   // A CI job expects the output files even when no topology has worked.
   const hasProblem = results.columns.some(({ problem }) => problem !== undefined);
   const status =
-    isEmpty && !hasProblem && endedBy !== null ? 1 : conclude(platform, screen, results, outputs);
+    isEmpty && !hasProblem && endedBy !== null ? 1 : conclude(platform, screen, results, request);
   if (endedBy === null) return status;
   if (!(endedBy instanceof Interrupted)) throw endedBy;
   if (isEmpty) screen.error('Interrupted before the first trial was complete');
@@ -83,29 +83,28 @@ export function redraw(
   platform: Platform,
   screen: OutputPrinter,
   fromFile: string,
-  { outputs, limits }: Request,
+  request: Request,
 ): number {
   if (platform.disk.statusSync(fromFile)?.isFile !== true)
     throw new LabError('BAD_RESULTS', `There is no file ${fromFile}`);
-  requireWritable(platform, outputs, [fromFile]);
+  requireWritable(platform, request.outputs, [fromFile]);
   const results = parseResults(platform.disk.readFileSync(fromFile).toString('utf8'));
-  const settings = { ...results.settings, limits: { ...results.settings.limits, ...limits } };
-  return conclude(platform, screen, { ...results, settings }, outputs);
+  const settings = { ...results.settings, limits: { ...results.settings.limits, ...request.limits } };
+  return conclude(platform, screen, { ...results, settings }, request);
 }
 
 function conclude(
   platform: Platform,
   screen: OutputPrinter,
   results: CompareResults,
-  outputs: Outputs,
+  { outputs, isVerbose }: Request,
 ): number {
   const report = reportOf(results);
   const hasTrials = triedOf(results).length > 0;
-  if (hasTrials) for (const line of renderTerminal(report, screen.colors)) screen.line(line);
+  if (hasTrials) for (const line of renderTerminal(report, screen.colors, isVerbose)) screen.line(line);
   writeOutputs(platform, screen, outputs, report);
-  const status = exitStatusOf(results, report);
   for (const problem of new Set(results.columns.flatMap((column) => column.problem ?? [])))
     screen.error(`vedette: ${hasTrials ? problem.split('\n')[0] : problem}`);
-  if (status === 2) screen.error(`Failed: ${report.verdict}`);
-  return status;
+  if (report.exitStatus === 2) screen.error(`Failed: ${report.verdict}`);
+  return report.exitStatus;
 }

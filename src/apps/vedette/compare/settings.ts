@@ -1,28 +1,14 @@
 /** The settings of a comparison: fault, load and topologies. */
+import { DIRECTIVES } from '../../../base/config/directives/index.js';
+import { GUARDS } from '../../topologies/data-loss-guard-setting.js';
+import { lastValue } from '../../topologies/imported/imported-logins.js';
 import type { ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
 import type { Product } from '../../topologies/stock-executables.js';
 
-export const MODES = ['sentinel', 'cluster'] as const;
-export type Mode = (typeof MODES)[number];
+export type Mode = 'sentinel' | 'cluster';
 
-export const FAULTS = [
-  'kill',
-  'pause',
-  'restart',
-  'partition-master',
-  'partition-client',
-  'split-brain',
-  'jitter',
-  'flap',
-  'replica-kill',
-  'sentinel-kill',
-  'manual',
-  'power',
-] as const;
-export type Fault = (typeof FAULTS)[number];
-
-export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
+export const FAULT_TEXTS = {
   kill: 'the master is killed, and started again after the failover',
   pause: 'the master is frozen, and resumed after the failover',
   restart: 'the master is killed, and restarts immediately',
@@ -33,18 +19,17 @@ export const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
   flap: 'the master is cut off repeatedly, for less than the timeout',
   'replica-kill': 'a replica is killed',
   'sentinel-kill': 'a sentinel and the master are killed together',
-  power: 'all servers lose power, and with it their unsynced writes',
   manual: 'an operator requests a failover',
-};
+  power: 'all servers lose power, and with it their unsynced writes',
+} as const;
+export type Fault = keyof typeof FAULT_TEXTS;
+export const FAULTS = Object.keys(FAULT_TEXTS) as readonly Fault[];
+
+/** The faults in which Sentinel, Cluster and `vedette serve` differ: in the pause, in the data of a restart, and in a partition's loss. */
+export const TELLING_FAULTS: readonly Fault[] = ['kill', 'restart', 'partition-master'];
 
 /** `--fault standard`. A frozen master looks to a client like a partitioned one, and `power` may need root. */
-export const STANDARD_FAULTS: readonly Fault[] = [
-  'kill',
-  'restart',
-  'partition-master',
-  'split-brain',
-  'manual',
-];
+export const STANDARD_FAULTS: readonly Fault[] = [...TELLING_FAULTS, 'split-brain', 'manual'];
 
 /** How masters acknowledge writes: as in Redis, or when enough replicas have them too. */
 export type Durability = 'plain' | 'durable';
@@ -82,41 +67,41 @@ export interface Limits {
   readonly maxRepeated?: number;
 }
 
-/** The user's program, as the client of each trial. */
-export interface Program {
-  readonly command: string;
-  /** How long a fault lasts after the failover while the program has no successful write. */
-  readonly holdMs: number;
-}
-
-export interface CompareSettings {
+/** The settings that the results keep. */
+export interface RunSettings {
   readonly faults: readonly Fault[];
   /** The number of trials for each fault and column. */
   readonly trials: number;
-  /** Value of down-after-milliseconds and of cluster-node-timeout. */
+  /** The value of down-after-milliseconds, and of cluster-node-timeout unless the user's files give that another one. */
   readonly downAfterMs: number;
-  /** Only if the user's files give cluster-node-timeout another value. */
   readonly nodeTimeoutMs?: number;
-  /** Whether `--down-after` was given. Without it `vedette serve` has its own timeouts. */
-  readonly overridesTimeouts: boolean;
   /** Operations per second, of all clients together. */
   readonly rate: number;
   readonly clients: number;
+  readonly tls: boolean;
+  /** Present with `--guards`. */
+  readonly guards?: boolean;
+  /** The command of `--exec`. With it `rate` and `clients` do not apply. */
+  readonly command?: string;
+  /** With `--exec`: the time that each connection gets to follow a failover. */
+  readonly holdMs?: number;
+  /** The command of `--check`. */
+  readonly check?: string;
+}
+
+export interface CompareSettings extends RunSettings {
+  /** Whether `--down-after` was given. Without it `vedette serve` has its own timeouts. */
+  readonly overridesTimeouts: boolean;
   readonly engines: readonly NamedEngine[];
-  /** Vedette's cluster gets a column for each election delay. Redis and Valkey have only their standard delay. */
-  readonly electionDelays: readonly ElectionDelay[];
+  /** Vedette's Sentinel and Cluster have the product's defaults, instead of standing in for Redis. */
+  readonly hasShippedDefaults: boolean;
+  /** Vedette's cluster gets a column for each of these. Default: one with its {@link usualElectionDelay}. */
+  readonly electionDelays?: readonly ElectionDelay[];
   /** Compare both modes of {@link Durability}, each with Sentinel and in a cluster. */
   readonly comparesDurability: boolean;
   readonly hasEarlyColumns: boolean;
-  readonly hasTls: boolean;
-  /** Vedette's members keep `data-loss-guards` on. Default: only durable ones do. */
-  readonly hasGuards?: boolean;
   readonly topologies: readonly TopologyName[];
   readonly masterName?: string;
-  /** Default: the built-in clients. */
-  readonly program?: Program;
-  /** The user's command that examines the data after each trial. */
-  readonly check?: string;
   /** Each trial lasts until the former master is a replica, even if no client uses it. Under Sentinel that doubles its time. */
   readonly waitsForRejoin: boolean;
 }
@@ -132,33 +117,58 @@ export interface NamedEngine {
   readonly imported?: ImportedConfiguration;
 }
 
-/** One kind of topology of one engine and mode: a column of the table. */
-export interface Column {
+/** What distinguishes the topologies of a run. */
+export interface ColumnIdentity {
   readonly mode: Mode;
-  readonly engine: NamedEngine;
+  readonly engine: 'vedette' | 'stock';
+  /** The product of a stock engine: `Redis` or `Valkey`. Absent means Redis. */
+  readonly product?: string;
+  /** Stands for `engine` in the names of columns, for example `Valkey 9.1.0`. */
+  readonly label?: string;
   /** Null if the run does not compare durability modes. The column is then not durable. */
   readonly durability: Durability | null;
   /** Null with Sentinel. */
   readonly electionDelay: ElectionDelay | null;
+  /** Present if no option has chosen `electionDelay`. */
+  readonly hasUsualDelay?: true;
   readonly variant?: Variant;
+  /** Whose defaults Vedette's servers have: their own, or those of Redis, for which they then stand in. Absent for other setups. */
+  readonly defaults?: 'vedette' | 'redis';
 }
 
-type Kind = Pick<Column, 'mode' | 'electionDelay' | 'variant'>;
+/** One kind of topology of one engine and mode: a column of the table. */
+export interface Column extends Omit<ColumnIdentity, 'engine' | 'product' | 'label'> {
+  readonly engine: NamedEngine;
+}
 
-function kindsOf({ name }: NamedEngine, { electionDelays, hasEarlyColumns }: CompareSettings): Kind[] {
+/** The election delay without `--election-delay`: that of the user's file, or else the product's default, or Redis's in a stand-in. */
+export function usualElectionDelay({ imported }: NamedEngine, isShipped: boolean): ElectionDelay {
+  const given = lastValue(imported?.serverLines ?? [], 'cluster-election-delay')?.toLowerCase();
+  const fallback = isShipped ? DIRECTIVES['cluster-election-delay'].defaultValue : 'standard';
+  return ELECTION_DELAYS.find((name) => name === given) ?? fallback;
+}
+
+type Kind = Pick<Column, 'mode' | 'electionDelay' | 'hasUsualDelay' | 'variant'>;
+
+function kindsOf(engine: NamedEngine, settings: CompareSettings): Kind[] {
+  const { electionDelays, hasEarlyColumns, hasShippedDefaults, guards = false } = settings;
   const sentinel = { mode: 'sentinel', electionDelay: null } as const;
   const cluster = (electionDelay: ElectionDelay) => ({ mode: 'cluster', electionDelay }) as const;
-  if (name === 'stock')
+  if (engine.name === 'stock')
     return [sentinel, cluster('standard')].flatMap((kind): Kind[] => [kind, { ...kind, variant: 'proxied' }]);
+  const usual = (isShipped: boolean): Kind => ({
+    ...cluster(usualElectionDelay(engine, isShipped)),
+    hasUsualDelay: true,
+  });
   const fast = [sentinel, cluster('fast')];
   const as = (variant: Variant, kinds: readonly Kind[]): Kind[] =>
     kinds.map((kind) => ({ ...kind, variant }));
   return [
     sentinel,
-    ...electionDelays.map(cluster),
+    ...(electionDelays?.map(cluster) ?? [usual(hasShippedDefaults || guards)]),
     ...as('early', hasEarlyColumns ? fast : []),
     ...as('proxied', fast),
-    ...as('guarded', [sentinel, cluster('standard')]),
+    ...as('guarded', [sentinel, usual(true)]),
     ...as('served', [sentinel]),
   ];
 }
@@ -166,11 +176,27 @@ function kindsOf({ name }: NamedEngine, { electionDelays, hasEarlyColumns }: Com
 export function columnsOf(settings: CompareSettings): Column[] {
   const durabilities = ({ variant }: Kind): readonly Column['durability'][] =>
     settings.comparesDurability && variant !== 'served' ? ['plain', 'durable'] : [null];
+  const withDefaults = (column: Column): Column => {
+    if (column.engine.name === 'stock') return column;
+    if (settings.hasShippedDefaults) return { ...column, defaults: 'vedette' };
+    const hasOwnGuards =
+      lastValue(column.engine.imported?.serverLines ?? [], GUARDS)?.toLowerCase() === 'yes';
+    return settings.guards === true || hasOwnGuards || isGuarded(column)
+      ? column
+      : { ...column, defaults: 'redis' };
+  };
   return settings.engines.flatMap((engine) =>
     kindsOf(engine, settings)
       .filter((kind) => settings.topologies.includes(topologyOf(kind)))
-      .flatMap((kind) => durabilities(kind).map((durability) => ({ ...kind, engine, durability }))),
+      .flatMap((kind) =>
+        durabilities(kind).map((durability) => withDefaults({ ...kind, engine, durability })),
+      ),
   );
+}
+
+/** Whether the column has the data-loss guards in every run. */
+export function isGuarded(column: Pick<Column, 'durability' | 'variant'>): boolean {
+  return column.variant === 'guarded' || isDurable(column);
 }
 
 export function topologyOf({ mode, variant }: Pick<Column, 'mode' | 'variant'>): TopologyName {
@@ -206,11 +232,11 @@ export function dividesClients(fault: Fault): boolean {
 export function whySkipped(
   fault: Fault,
   { mode, variant }: Pick<Column, 'mode' | 'variant'>,
-  { program, hasTls }: Pick<CompareSettings, 'program' | 'hasTls'>,
+  { command, tls }: RunSettings,
 ): string | null {
-  if (variant === 'proxied' && dividesClients(fault) && program === undefined)
+  if (variant === 'proxied' && dividesClients(fault) && command === undefined)
     return 'the fault divides the clients, and they share one proxy';
-  if (variant === 'served' && hasTls) return '--tls does not apply to vedette serve';
+  if (variant === 'served' && tls) return '--tls does not apply to vedette serve';
   if (fault !== 'sentinel-kill') return null;
   if (variant === 'served') return 'vedette serve has no separate sentinels';
   return mode === 'cluster' ? 'a cluster has no sentinels: its masters watch each other' : null;

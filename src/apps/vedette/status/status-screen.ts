@@ -1,5 +1,6 @@
 /** Prints the model of a topology in 80 columns. In a large topology it leaves out the groups that need no attention. */
 import { counted, formatBytes } from '../../../base/text/format.js';
+import { slotCountIn } from '../../../client/cluster-nodes.js';
 import {
   describeFact,
   forecastsOf,
@@ -105,20 +106,20 @@ export function printStatus(
 function printRescuedFiles(screen: OutputPrinter, files: Status['rescuedFiles'], showsAll: boolean): void {
   if (files.length === 0) return;
   const { bold, dim } = screen.colors;
-  const advice =
-    "Each command adds a file's missing keys or repeats its writes. Inspect the file first, and run the command on its machine.";
+  const advice = [
+    files.some(({ command }) => command !== null) &&
+      "A restore adds a file's missing keys, and --pipe repeats its writes, so inspect the file first.",
+    files.some(({ inspectCommand }) => inspectCommand) &&
+      'No server can be sent an AOF or a part of one, so its command only shows the data.',
+    "Run each command on the file's machine.",
+  ];
   screen.line();
-  screen.line(
-    wrap(
-      `${bold('Rescued files:')} ${files.some(({ command }) => command !== null) ? advice : ''}`.trimEnd(),
-      2,
-      0,
-    ),
-  );
+  screen.line(wrap(`${bold('Rescued files:')} ${advice.filter(Boolean).join(' ')}`, 2, 0));
   const shown = showsAll ? files : files.slice(0, MAX_FILES);
-  for (const { server, path, reason, sizeBytes, command } of shown) {
+  for (const { server, path, reason, sizeBytes, command, inspectCommand } of shown) {
     screen.line(`  ${wrap(`${server}: ${path} (${reason}, ${formatBytes(sizeBytes)}).`, 4, 2)}`);
-    if (command !== null) screen.line(dim(withLineContinuations(command)));
+    const next = command ?? inspectCommand;
+    if (next !== undefined) screen.line(dim(withLineContinuations(next)));
   }
   if (shown.length < files.length)
     screen.indented(`and ${files.length - shown.length} more; --all shows them`, 4);
@@ -137,12 +138,18 @@ export function printHeadline(
   for (const sentence of rest) screen.line(`  ${wrap(sentence, 2)}`);
 }
 
-export function groupColumn({ mode, served }: Status): Column {
+export function groupColumn({ mode, served, groups }: Status): Column {
   const isSharded = served?.some(({ machine }) => machine !== undefined) === true;
   return {
     title: isSharded ? 'SHARD' : mode === 'cluster' ? 'SLOTS' : 'NAME',
-    cell: ({ group }) => (mode === 'standalone' ? '' : (group ?? '')),
+    cell: ({ group }) => (mode === 'standalone' ? '' : labelOf(group, groups)),
   };
+}
+
+/** A master with several ranges of slots gets their size, because a column has no room for them. */
+function labelOf(group: string | null, groups: Status['groups']): string {
+  const slots = groups.find(({ name }) => name === group)?.slots ?? [];
+  return slots.length > 1 ? counted(slotCountIn({ slots }), 'slot') : (group ?? '');
 }
 
 function printServedMembers(
@@ -167,7 +174,9 @@ function printServedMembers(
 /** The slots of a member's server: their count for a named shard, and otherwise their range. */
 function slotsOf({ group, machine }: ManagedMemberStatus, { mode, groups }: Status): string {
   if (mode !== 'cluster' || group === null) return '';
-  return machine === undefined ? group : String(groups.find(({ name }) => name === group)?.slotCount ?? 0);
+  return machine === undefined
+    ? labelOf(group, groups)
+    : String(groups.find(({ name }) => name === group)?.slotCount ?? 0);
 }
 
 function label({ colors }: OutputPrinter, severity: keyof typeof LABELS): string {

@@ -43,6 +43,8 @@ export async function openDashboard(
 
 class Buttons extends EventEmitter<{ change: [] }> implements Lab {
   private load: DemoLoad | null = null;
+  /** The load whose measurements are shown. They outlast it, because people stop it to read them. */
+  private measured: DemoLoad | null = null;
 
   constructor(
     private readonly access: Access,
@@ -63,7 +65,7 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
       state: member.state,
       faults: this.faultsOf(member),
     }));
-    const { samples = [], pauses = [] } = this.load ?? {};
+    const { samples = [], pauses = [] } = this.measured ?? {};
     const { proxy } = this.shown;
     return {
       processes,
@@ -110,7 +112,8 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
       this.stopLoad();
       throw error;
     }
-    if (this.load !== load) load.stop();
+    if (this.load === load) this.measured = load;
+    else load.stop();
   }
 
   private nameOf({ announced }: Member): string {

@@ -13,6 +13,7 @@ export type FollowerEvent =
 export interface FollowerProgress {
   readonly event: 'progress';
   readonly newestMs: number | null;
+  readonly checkedMs?: number;
   readonly isStandby: boolean;
   /** The oldest unresolved problem. */
   readonly problem: string | null;
@@ -21,14 +22,22 @@ export interface FollowerProgress {
 export class ContinuousBackupReporter {
   /** The newest restore point, as far as this process knows. */
   newestMs: number | null = null;
+  /** When this process last read the archive to find that point; undefined while it leaves the archive to another one. */
+  checkedMs: number | undefined;
   isStandby = false;
   private readonly problems = new Map<string, string>();
 
   constructor(readonly emit: (event: FollowerEvent) => void) {}
 
   get progress(): FollowerProgress {
-    const { newestMs, isStandby } = this;
-    return { event: 'progress', newestMs, isStandby, problem: [...this.problems.values()].at(0) ?? null };
+    const { newestMs, checkedMs, isStandby } = this;
+    return {
+      event: 'progress',
+      newestMs,
+      checkedMs,
+      isStandby,
+      problem: [...this.problems.values()].at(0) ?? null,
+    };
   }
 
   /** Reports a one-off problem. */

@@ -5,14 +5,15 @@
  * segments of the older one keep appearing, and takes over when they stop.
  */
 import { delay } from '../../../base/platform/delay.js';
+import { isBucket } from '../backup-location.js';
 import { BackupError } from '../errors.js';
 import { archiveClock } from '../format/archive-clock.js';
 import { openArchive, readArchive, readCatalog, type Catalog } from '../format/catalog.js';
 import { ReplicationHistoryTree } from '../format/replication-history-tree.js';
-import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS } from '../format/object-names.js';
+import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS, SNAPSHOTS } from '../format/object-names.js';
 import { identityOfSpan } from '../format/backup-dataset-identity.js';
 import { readSegment } from '../format/replication-stream-segments.js';
-import { systemOf } from '../format/snapshots.js';
+import { hasAllFiles, systemOf } from '../format/snapshots.js';
 import { summaryOf } from '../format/segment-summaries.js';
 import { timelineOf } from '../format/restore-point-timeline.js';
 import {
@@ -37,6 +38,7 @@ const POLL_INTERVAL_MS = 2000;
 /** A recorder polls for an older one this many times in quick succession, and then rarely, because S3 charges for each listing. */
 const FAST_POLL_COUNT = 10;
 const SLOW_POLL_INTERVAL_MS = 30_000;
+const DIRECTORY_CHECK_INTERVAL_MS = 5000;
 const LOOK_BACK_MS = 120_000;
 const TAKE_OVER_AFTER_MS = 6000;
 /**
@@ -71,19 +73,23 @@ export class ContinuousBackup {
       const catalog = await this.attempt('catalog', () => this.openCatalog());
       const claim =
         catalog && (await this.attempt('claim', () => claimLocation(this.context, catalog, true, signal)));
-      if (catalog === null || claim === null) {
+      const intact = claim && (await this.attempt('catalog', () => this.withoutLostSnapshots(catalog)));
+      if (catalog === null || claim === null || intact === null) {
         await delay(machine.timers, POLL_INTERVAL_MS, signal);
         continue;
       }
       if (claim.warning !== null) notes.warn(claim.warning);
       if (catalog.problems.length > 0) notes.warn(`${catalog.problems[0].error.message} (left out)`);
-      notes.newestMs = timelineOf(catalog).windows.at(-1)?.toMs ?? null;
+      notes.newestMs = timelineOf(intact).windows.at(-1)?.toMs ?? null;
+      notes.checkedMs = machine.clock.nowMs();
       if (signal.aborted) break;
       const startedAtMs = machine.clock.monotonicMs();
       let reason: StopReason;
-      [isStored, reason] = await this.record(catalog, claim, signal);
-      if (reason === 'archive-lost' || reason === 'other-dataset') notes.newestMs = null;
-      else if ((await this.standBy(signal)) === 'foreign') {
+      [isStored, reason] = await this.record(intact, claim, signal);
+      if (reason === 'archive-lost' || reason === 'other-dataset') {
+        notes.newestMs = null;
+        notes.checkedMs = machine.clock.nowMs();
+      } else if ((await this.standBy(signal)) === 'foreign') {
         // Delete only the objects of a false start. Backups from a longer run may be the only ones of their deployment.
         const isNew = machine.clock.monotonicMs() - startedAtMs < LOOK_BACK_MS;
         if (isNew && !catalog.manifests.some((manifest) => systemOf(manifest) === claim.system))
@@ -106,6 +112,12 @@ export class ContinuousBackup {
     return catalog;
   }
 
+  /** A snapshot whose file is lost restores nothing, so it must not be the base of new restore points. */
+  private async withoutLostSnapshots(catalog: Catalog): Promise<Catalog> {
+    const present = new Set(await this.context.location.list(SNAPSHOTS));
+    return { ...catalog, manifests: catalog.manifests.filter((manifest) => hasAllFiles(manifest, present)) };
+  }
+
   private async record(
     catalog: Catalog,
     claim: Claim,
@@ -121,12 +133,13 @@ export class ContinuousBackup {
     const tasks = [
       recorder.run(ending.signal),
       this.untilReasonToStop(recorder.writer, ending.signal),
+      this.untilBaseIsLost(recorder, ending.signal),
       this.runMaintenance(recorder, claim.system, ending.signal),
     ] as const;
     await Promise.allSettled(tasks.map((task) => task.finally(end)));
     signal.removeEventListener('abort', end);
-    const [isStored, reason] = await Promise.all(tasks);
-    return [isStored, recorder.hasOtherDataset ? 'other-dataset' : reason];
+    const [isStored, reason, isBaseLost] = await Promise.all(tasks);
+    return [isStored, recorder.hasOtherDataset ? 'other-dataset' : isBaseLost ? 'archive-lost' : reason];
   }
 
   private async untilReasonToStop(writer: string, signal: AbortSignal): Promise<StopReason> {
@@ -142,6 +155,28 @@ export class ContinuousBackup {
       );
     }
     return 'aborted';
+  }
+
+  /** Resolves to true when a snapshot has disappeared that the new segments depend on, and to false when the signal is aborted. */
+  private async untilBaseIsLost(recorder: ShardArchiver, signal: AbortSignal): Promise<boolean> {
+    const { machine, location, notes } = this.context;
+    const intervalMs = isBucket(location.description) ? SLOW_POLL_INTERVAL_MS : DIRECTORY_CHECK_INTERVAL_MS;
+    for (;;) {
+      await delay(machine.timers, intervalMs, signal);
+      if (signal.aborted) return false;
+      const { bases } = recorder;
+      const present = await this.attempt('bases', async () => new Set(await location.list(SNAPSHOTS)));
+      // Retention may have deleted a base that a newer snapshot has replaced during the listing.
+      const lost = recorder.bases.find(
+        (base) => present !== null && bases.includes(base) && !hasAllFiles(base, present),
+      );
+      if (lost === undefined) continue;
+      notes.problem(
+        'snapshot',
+        `The snapshot ${lost.id} in ${location.description} was deleted, so a new one is taken.`,
+      );
+      return true;
+    }
   }
 
   /** Whether the archive is gone. Segments could still be stored, but no restore could use them. */
@@ -170,6 +205,7 @@ export class ContinuousBackup {
     const foreignPolls = new Map<string, number>();
     notes.clearAll();
     notes.newestMs = null;
+    notes.checkedMs = undefined;
     notes.isStandby = true;
     notes.emit({ event: 'standby' });
     for (let heardAtMs = machine.clock.monotonicMs(); !signal.aborted;) {

@@ -11,12 +11,13 @@ import { counted, formatBytes, formatDuration, listed } from '../../../base/text
 import { printable } from '../../../client/printable-text.js';
 import { IndependentKeyCount } from '../source/independent-key-count.js';
 import { describeLackOfRoom } from '../source/eviction-guard.js';
-import { hasForeignFence, isFenced } from '../source/write-fence.js';
+import { doubtAboutRestart, hasForeignFence, isFenced } from '../source/write-fence.js';
 import { describeProblems, type SourceServer } from '../source/server-inventory.js';
 import { isOldRedis } from '../source/legacy-redis-versions.js';
 import { maxUnsplitReplyBytes } from '../source/value-reader.js';
 import { describeKey } from '../verifying/difference-messages.js';
 import { countedBytes, memoryError } from './target-memory-capacity.js';
+import { forwardingBlockers, forwardingWarnings } from './forwarding-blockers.js';
 import type { Facts } from './preflight-facts.js';
 import {
   describeDenials,
@@ -43,6 +44,9 @@ export interface Finding {
     | 'psync'
     | 'permissions'
     | 'access'
+    | 'default-user'
+    | 'forwarding'
+    | 'ports'
     | 'databases'
     | 'cross-slot';
   readonly text: string;
@@ -270,7 +274,9 @@ const permissions: Rule = function* ({ denials, inventory, target, shards }) {
   for (const text of texts) yield finding('warning', 'permissions', text);
 };
 
-function weaknessesOfFence({ name, info, users, isManaged }: SourceServer): string[] {
+function weaknessesOfFence(server: SourceServer): string[] {
+  const { name, info, users, isManaged } = server;
+  const doubt = doubtAboutRestart(server);
   const open = isOldRedis(info) ? 'reads, or the writes of scripts' : 'reads';
   return [
     ...(info.get('config_file') === '' && !isManaged
@@ -278,6 +284,7 @@ function weaknessesOfFence({ name, info, users, isManaged }: SourceServer): stri
           `${name} has no configuration file. A restart removes the fence, so the cutover needs --allow-weak-fence.`,
         ]
       : []),
+    ...(doubt === null ? [] : [`${doubt} The cutover needs --allow-weak-fence.`]),
     ...(users === null ? [`${name} has no ACL or refuses it, so the fence does not stop ${open}.`] : []),
   ];
 }
@@ -325,7 +332,8 @@ const unmeasuredValues: Rule = function* ({ inventory, shards, denials }) {
   }
 };
 
-const usersAndSettings: Rule = function* ({ access: { subjects, remarks, addsSyncs } }) {
+const usersAndSettings: Rule = function* ({ access: { subjects, remarks, addsSyncs, widening } }) {
+  if (widening !== null) yield finding('blocker', 'default-user', widening);
   for (const remark of remarks) yield finding('warning', 'access', remark);
   if (subjects.length > 0)
     yield finding('note', 'access', `Users and settings to copy: ${printable(subjects.join(', '))}.`);
@@ -335,6 +343,16 @@ const usersAndSettings: Rule = function* ({ access: { subjects, remarks, addsSyn
       'access',
       'The target syncs each write to disk, and the source does not. For a cache, set appendfsync everysec at the target.',
     );
+};
+
+const forwarding: Rule = function* ({ sides, inventory, target, access: { logins } }) {
+  const blockers = forwardingBlockers({ ...sides, inventory, targetShards: target.state.shards, logins });
+  for (const text of blockers) yield finding('warning', 'forwarding', `The proxies cannot forward. ${text}`);
+  for (const text of forwardingWarnings(logins)) yield finding('warning', 'forwarding', text);
+};
+
+const ports: Rule = function* ({ portCollisions }) {
+  for (const text of portCollisions) yield finding('warning', 'ports', text);
 };
 
 const databases: Rule = function* ({ keys, target }) {
@@ -390,6 +408,8 @@ const RULES = [
   slowCommands,
   permissions,
   usersAndSettings,
+  forwarding,
+  ports,
   databases,
   crossSlotUse,
 ];

@@ -2,11 +2,12 @@
  * The model of a topology. `vedette status`, the dashboard, the metrics, the health checks and the table of `vedette up` all show it. It is
  * plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
  */
-import type { AwaitedVoterState, Wait } from '../../../failover/durable/unavailability-reason.js';
 import { counted } from '../../../base/text/format.js';
+import { slotCountIn } from '../../../client/cluster-nodes.js';
+import type { AwaitedVoterState, Wait } from '../../../failover/durable/unavailability-reason.js';
+import type { OverloadReport } from '../../../member/model/overload-report.js';
 import type { Action } from './advice/step.js';
 import type { Fact } from './facts/observed-fact.js';
-import type { OverloadReport } from '../../../member/model/overload-report.js';
 
 /** `at-risk`: a failover would not work now or could not be checked, or data are in danger. `down`: some data cannot be written now, or no member answers. */
 export type Health = 'healthy' | 'at-risk' | 'down';
@@ -28,6 +29,8 @@ export interface Status {
   readonly outlook: string;
   /** One sentence on the cost of a crash and of a partition. Only for healthy groups that are manually configured and not durable. */
   readonly exposure?: string;
+  /** The instances that need no login. Only for manually configured ones, and not during an outage. */
+  readonly openAccess?: OpenAccess;
   /** Only for `vedette serve`: its members, whose servers and ports for Sentinel clients are in `members`. */
   readonly served?: readonly ManagedMemberStatus[];
   /** The state of the backup; only for members of `vedette serve` with `--backup`. */
@@ -38,6 +41,13 @@ export interface Status {
   readonly rescuedFiles: readonly RescuedFileStatus[];
 }
 
+export interface OpenAccess {
+  /** The sentinels that accept administrative commands without a login. */
+  readonly sentinels: readonly string[];
+  /** The nodes whose buses need neither a secret nor a certificate. */
+  readonly buses: readonly string[];
+}
+
 export interface RescuedFileStatus {
   /** The name of the server on whose machine the file is. */
   readonly server: string;
@@ -46,6 +56,8 @@ export interface RescuedFileStatus {
   readonly sizeBytes: number;
   /** The shell command that adds the file's data to the group; null for an AOF or a part of one. */
   readonly command: string | null;
+  /** For a file without that command: the one that shows its contents. */
+  readonly inspectCommand?: string;
 }
 
 export interface MigrationStatus {
@@ -60,9 +72,24 @@ export function nameOfServer({ served }: Status, address: string): string {
   return served?.find(({ addresses }) => addresses.includes(address))?.name ?? address;
 }
 
-/** `Slots 0-5460`, or `shard-1 (4096 slots)`. */
-export function shardTitle({ name, slotCount }: Pick<GroupStatus, 'name' | 'slotCount'>): string {
-  return slotCount === undefined ? `Slots ${name}` : `${name} (${counted(slotCount, 'slot')})`;
+/** More ranges than this are shown as their number of slots. */
+const MAX_SHOWN_RANGES = 3;
+
+/** `Slots 0-5460`, `Slots 0, 5461-5560`, `5562 slots from 0`, or `shard-1 (4096 slots)`. */
+export function shardTitle({
+  name,
+  slotCount,
+  slots = [name],
+}: Pick<GroupStatus, 'name' | 'slotCount' | 'slots'>): string {
+  if (slotCount !== undefined) return `${name} (${counted(slotCount, 'slot')})`;
+  return slots.length > MAX_SHOWN_RANGES
+    ? `${slotCountIn({ slots })} slots from ${parseInt(name)}`
+    : `Slots ${slots.join(', ')}`;
+}
+
+/** The name of a group within a sentence, such as `mymaster`, `shard-1` or `the slots 0-5460`. */
+export function groupName({ name, slots }: Pick<GroupStatus, 'name' | 'slots'>): string {
+  return slots === undefined ? name : `the ${shardTitle({ name, slots }).toLowerCase()}`;
 }
 
 export interface BackupStatus {
@@ -151,6 +178,8 @@ export interface GroupStatus {
   readonly name: string;
   /** Only with `--shards`. */
   readonly slotCount?: number;
+  /** The ranges of a cluster's master, such as `0-5460`; absent with `--shards`. */
+  readonly slots?: readonly string[];
   readonly master: string;
   readonly replicas: readonly string[];
   readonly isDurable: boolean;

@@ -26,14 +26,16 @@ import {
   clusterVariables,
   commonVariables,
   sentinelVariables,
+  serveVariables,
   urlOf,
-  withoutInherited,
   type Variables,
 } from '../../exec-environment-variables.js';
 import { waitUntil } from '../../../topologies/wait.js';
-import { demonstrateServe, memberConfiguration } from '../../up/up-serve.js';
-import { timeoutMsOf, topologyOf, type Column, type CompareSettings } from '../settings.js';
-import { configurationOf } from './configuration.js';
+import { withoutInherited } from '../../../topologies/inherited-variables.js';
+import { memberConfiguration } from '../../../topologies/serve/member-configuration.js';
+import { startServeMembers } from '../../../topologies/serve/start-serve-group.js';
+import { timeoutMsOf, topologyOf, type Column, type CompareSettings, type RunSettings } from '../settings.js';
+import { configurationOf, electionDelayLines, hasGuards } from './configuration.js';
 import { HARNESS_SIDE } from './faults.js';
 
 /** The components that differ between the kinds of topologies. */
@@ -55,14 +57,12 @@ interface StartedComponents {
 export interface TrialTopology extends StartedComponents {
   readonly control: TopologyControl;
   shardOf(key: string): number;
-  /** The environment variables for a command of the user. @param proxy the proxy address to give to the command */
-  variables(master: Member, proxy?: HostAndPort | null): Variables;
+  /** The environment variables for a command of the user. */
+  variables(master: Member): Variables;
 }
 
-type Settings = Pick<
-  CompareSettings,
-  'downAfterMs' | 'nodeTimeoutMs' | 'overridesTimeouts' | 'hasTls' | 'hasGuards' | 'masterName' | 'program'
->;
+type Settings = Partial<RunSettings> &
+  Pick<CompareSettings, 'downAfterMs' | 'overridesTimeouts' | 'masterName'>;
 type Site = Pick<TopologySettings, 'directory'> & { readonly network?: FaultNetwork };
 
 const SERVERS = 3;
@@ -78,7 +78,7 @@ export async function startTrialTopology(
   const imported = configurationOf(column, settings);
   const start = column.variant === 'served' ? startServeGroup : startConfigured;
   const started = await start(machine, column, settings, site, imported);
-  const { topology, roles, masters } = started;
+  const { topology, roles, masters, proxy } = started;
   const ranges = slotRanges(masters.length);
   return {
     ...started,
@@ -92,7 +92,7 @@ export async function startTrialTopology(
       const slot = keySlot(key);
       return ranges.findIndex(([, last]) => slot <= last);
     },
-    variables: ({ announced }, proxy = started.proxy) => ({
+    variables: ({ announced }) => ({
       ...withoutInherited(platform.processes.environment),
       ...(column.variant === 'proxied' ? commonVariables(topology) : started.addresses),
       ...(column.mode === 'sentinel' && proxy === null
@@ -123,11 +123,12 @@ export function networkOf(
 
 async function startConfigured(
   platform: Platform,
-  { mode, engine, durability, electionDelay, variant }: Column,
+  column: Column,
   settings: Settings,
   site: Site,
   imported: ImportedConfiguration | null,
 ): Promise<StartedComponents> {
+  const { mode, engine, durability, variant } = column;
   const engines = repeatEngine(engine.engine, SERVERS);
   const timeoutMs = timeoutMsOf(settings, mode);
   // At Ctrl-C this process first reports the results and then stops the members itself.
@@ -135,9 +136,9 @@ async function startConfigured(
     ownSessions: true,
     isDurable: durability === 'durable',
     isFast: variant === 'early' || variant === 'proxied',
-    hasTls: settings.hasTls,
-    hasGuards: variant === 'guarded' || settings.hasGuards === true,
-    ...importedServerSettings(imported, electionDelay === 'fast' ? ['cluster-election-delay fast'] : []),
+    hasTls: settings.tls,
+    hasGuards: hasGuards(column, settings),
+    ...importedServerSettings(imported, electionDelayLines(column)),
     ...(variant === 'proxied' ? { proxyPort: 0 } : {}),
     ...site,
   };
@@ -188,25 +189,23 @@ async function startServeGroup(
   platform: Platform,
   _column: Column,
   { overridesTimeouts, downAfterMs }: Settings,
-  { network, directory }: Site,
+  site: Site,
   imported: ImportedConfiguration | null,
 ): Promise<StartedComponents> {
-  const { managed: _, ...configured } = memberConfiguration(imported);
-  const served = await demonstrateServe(
-    platform,
-    { ...configured, directory, ...(overridesTimeouts ? { downAfterMs } : {}) },
-    { port: 0, mayMove: false },
-    { newNetwork: () => (network === undefined ? {} : { network }) },
-  );
-  const { topology, roles, observer } = served;
+  const { topology, roles, firstMaster } = await startServeMembers(platform, {
+    ...memberConfiguration(imported),
+    ...site,
+    port: 0,
+    ...(overridesTimeouts ? { downAfterMs } : {}),
+  });
   return {
     topology,
     roles,
-    observer,
-    masters: [served.firstMaster],
-    proxy: served.proxy!.address,
-    sentinels: { addresses: served.sentinelAddresses, masterName: topology.masterName },
-    addresses: served.environment(),
+    observer: new LocalFailoverObserver(platform, topology.observed),
+    masters: [firstMaster],
+    proxy: topology.proxyAddress,
+    sentinels: { addresses: topology.sentinelAddresses, masterName: topology.masterName },
+    addresses: serveVariables(topology),
     waitReady: (limitMs) => waitUntil(platform, limitMs, () => roles.convergenceProblem()),
   };
 }
