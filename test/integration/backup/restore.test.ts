@@ -317,6 +317,7 @@ describe('with a file of plain keys', { timeout: LIMIT_MS }, () => {
     const keys = ((await source.call('KEYS', '*')) as string[]).filter((_key, index) => index % 20 === 0);
     await target.call('MSET', ...keys.flatMap((key) => [key, 'written']));
     await target.call('FUNCTION', 'LOAD', 'REPLACE', LIBRARY.replace('42', '43'));
+    expect((await restore(file, target, '--replace')).errors).toMatch(/without --replace[^]*unchanged/);
     expect(await restore(file, target)).toMatchObject({ status: 0, output: expect.stringContaining('kept') });
     expect(await target.call('MGET', ...keys)).toEqual(keys.map(() => 'written'));
     expect([await target.call('DBSIZE'), await target.call('FCALL', 'answer', '0')]).toEqual([

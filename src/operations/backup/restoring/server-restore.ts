@@ -97,11 +97,11 @@ export class ServerRestore {
 
   private async checkAndWrite(finder: MasterFinder): Promise<RestoreResult> {
     const { request, observer } = this;
-    const [marker, versions, limits, first] = await closing(
+    const [servesClients, marker, versions, limits, first] = await closing(
       await TargetMasters.open(finder, this.target),
       async (masters) => {
-        await guardedMasters(masters, request);
         return [
+          (await guardedMasters(masters, request)).length < masters.all.length,
           (await readMarker(masters)) ||
             (marksOf(masters).find(({ pattern, slots }) => pattern === request.pattern && slots === null)
               ?.content ??
@@ -118,6 +118,11 @@ export class ServerRestore {
     const markerText = this.markerOf(dataset) + this.patternSuffix;
     // Earlier releases wrote no suffix.
     const isRepeated = marker === markerText || marker === this.markerOf(dataset);
+    if (isRepeated && request.replaces && servesClients)
+      throw new RestoreError(
+        'REFUSED',
+        `This restore was interrupted, and --replace would delete what clients have written since. Finish it without --replace. To start over, first delete the key ${MARKER_KEY}.`,
+      );
     const stays = marker !== '' && !isRepeated && !marker.endsWith(this.patternSuffix);
     const needsEmptyTarget = !isRepeated && !request.replaces;
     if (needsEmptyTarget) refuseData(first, request.pattern);
