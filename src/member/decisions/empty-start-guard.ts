@@ -66,7 +66,7 @@ export function currentEvidence({ group, all }: GroupView): DataEvidence[] {
   const seen = (group.signs ?? []).filter(({ kind }) => kind === 'backup');
   const served = unreplacedDatasets(all).map((id): DataEvidence => ({
     kind: 'backup',
-    text: `A sidecar has served dataset ${shortId(id)}.`,
+    text: `A sidecar has served dataset ${shortId(id)}. If that dataset is obsolete, start-empty keeps the keys that this group has.`,
   }));
   const signs = [...all.flatMap((report) => report.signs ?? []), ...seen, ...served];
   const found = signs.filter(({ kind }) => kind === 'backup');
