@@ -7,7 +7,7 @@ export function withoutPasswords(message: string): string {
     .replace(/('-[\w-]+=|\b(?:pass|pwd|auth|requirepass|masterauth)\w*=|'-a(?!')).*?('?)$/gim, '$1***$2');
 }
 
-/** Only a selector or a rule about a command is quoted, because any other word may be a password without its `>`, or a part of one. */
+/** Only a selector without passwords or a rule about a command is quoted, because any other word may be a password without its `>`, or a part of one. */
 export function quotableRule(rule: string): string {
-  return /^([+-]@?[a-z|-]+|\(.*\))$/i.test(rule) ? rule : '***';
+  return /^([+-]@?[a-z|-]+|\([^<>#!]*\))$/i.test(rule) ? rule : '***';
 }
