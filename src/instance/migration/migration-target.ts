@@ -117,7 +117,7 @@ export class MigrationTarget {
 
   /** A clone of the target must not forward its clients, because the source is in production. */
   private get isOwner(): boolean {
-    const datasetId = this.server.administration?.datasetId ?? null;
+    const datasetId = this.server.ports.administration?.datasetId ?? null;
     return datasetId === null || datasetId === this.record.owner;
   }
 
