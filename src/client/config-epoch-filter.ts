@@ -8,7 +8,7 @@
  * master needs evidence of a new setup, or must persist for some time.
  */
 import type { Timer, Timers } from '../base/platform/platform.js';
-import { majorityOf } from '../failover/vote-count.js';
+import { majorityOf } from '../failover/voting/vote-count.js';
 import { formatAddress, sameAddress } from './address.js';
 import type { SentinelResponse } from './sentinel-query.js';
 

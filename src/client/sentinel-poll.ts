@@ -5,7 +5,7 @@
  * Anybody may listen at a peer's address, so the response of a discovered sentinel is admitted only if it has the id that was reported for
  * it, and names a confirmed server (trusted-servers.ts).
  */
-import { majorityOf } from '../failover/vote-count.js';
+import { majorityOf } from '../failover/voting/vote-count.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
 import type { TrustedServers } from './trusted-servers.js';
 import type { Refusal } from './discovery.js';

@@ -5,8 +5,8 @@
 import type { Payload } from '../base/resp/pubsub-payload.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { FailoverHistory } from '../failover/failover-history.js';
-import type { SlotMoveCommitWaiter } from './slot-move-commit-waiter.js';
-import type { SlotMoveRecords } from './slot-move-records.js';
+import type { SlotMoveCommitWaiter } from './slots/slot-move-commit-waiter.js';
+import type { SlotMoveRecords } from './slots/slot-move-records.js';
 import type { OpenSlots } from './open-slots/open-slots.js';
 import type { KnownNode } from './view/node.js';
 import type { SlotMigrations } from './slot-migration/slot-migrations.js';

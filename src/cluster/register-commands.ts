@@ -8,7 +8,7 @@ import type { ClusterActions } from './cluster-actions.js';
 import { dropMessages, killLinks } from './commands/debugging.js';
 import { clusterCommands } from './commands/index.js';
 import type { SubcommandContext } from './commands/subcommand.js';
-import { NodeMessaging } from './pubsub-ordering.js';
+import { NodeMessaging } from './messaging/pubsub-ordering.js';
 import { BlockedClientRedirector } from './redirection/blocked-client-redirector.js';
 import { Redirections } from './redirection/redirections.js';
 

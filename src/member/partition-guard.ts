@@ -3,7 +3,7 @@
  */
 import type { Logger } from '../base/log/logger.js';
 import type { Proxy } from '../proxy/proxy.js';
-import { majorityOf } from '../failover/vote-count.js';
+import { majorityOf } from '../failover/voting/vote-count.js';
 import type { GroupView } from './decisions/group-view.js';
 import { StatusConditionTimer } from './model/status-condition-timer.js';
 import type { ServeError } from './model/errors.js';

@@ -1,7 +1,7 @@
 /** A proxy: its ports, its clients, and the routes that lead them to the servers of one Sentinel group or of one cluster. */
 import { formatAddress, type HostAndPort } from '../client/address.js';
 import { credentialsFromText } from '../client/credentials.js';
-import type { StalledCommand } from '../failover/stalled-command-file.js';
+import type { StalledCommand } from '../failover/detection/stalled-command-file.js';
 import type { Logger } from '../base/log/logger.js';
 import { knobsOf } from '../base/platform/tuning-constants.js';
 import type { Connection, Network, Timer } from '../base/platform/platform.js';

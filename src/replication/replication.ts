@@ -11,7 +11,7 @@ import { BeforeRepliesRank } from '../engine/server/pre-reply-hooks.js';
 import type { Client } from '../engine/server/clients/client.js';
 import { INFO_ORDER } from '../engine/server/info.js';
 import type { Server } from '../engine/server/server.js';
-import { followBacklogSize } from './backlog-size.js';
+import { followBacklogSize } from './stream/backlog-size.js';
 import { WriteQuorumWait } from './group/write-quorum-wait.js';
 import { AckWaiters } from './master/ack-waiters.js';
 import { failoverCommand } from './commands/failover-command.js';
@@ -23,7 +23,7 @@ import {
   type FailoverOptions,
   type FailoverTarget,
   type RoleChanger,
-} from './coordinated-failover.js';
+} from './switchover/coordinated-failover.js';
 import { replicationDebugSubcommands } from './debug.js';
 import { DiskBacklog } from './disk-backlog/disk-backlog.js';
 import { DurableGroup } from './group/durable-group.js';
@@ -36,10 +36,10 @@ import { replicationShutdownWait } from './master/shutdown-wait.js';
 import { FullSync } from './master/full-sync.js';
 import { LaggingReplicas } from './master/lagging-replicas.js';
 import { Backpressure } from './group/backpressure.js';
-import { History } from './history.js';
+import { History } from './stream/history.js';
 import type { HistoryEnd } from './dataset/histories.js';
 import { forksOf } from './ids-and-offsets.js';
-import { replicationMemory } from './replication-memory.js';
+import { replicationMemory } from './stream/replication-memory.js';
 import { replicationSection } from './info-section.js';
 import { DataLossGuard } from './data-loss-guard/data-loss-guard.js';
 import type { Assignment } from './data-loss-guard/resync-verdict.js';
@@ -47,15 +47,15 @@ import type { ReplicaRole } from './replica/replica-role.js';
 import type { ReplconfOptions } from './master/replica-session.js';
 import { Replicas } from './master/replicas.js';
 import { datasetAt, type Rewind } from './rewind/rewind.js';
-import { ServerRole, type DatasetDefect, type DatasetEvent } from './server-role.js';
+import { ServerRole, type DatasetDefect, type DatasetEvent } from './role/server-role.js';
 import { ReplicationBatcher } from './master/replication-batcher.js';
 import { SyncService } from './master/sync-service.js';
-import type { DemotedMasterClients } from './demoted-master-clients.js';
+import type { DemotedMasterClients } from './role/demoted-master-clients.js';
 import type { ReplicationPorts } from './ports.js';
 import { PortTable } from '../engine/server/port-table.js';
 import { PeriodicWork } from './periodic-work.js';
-import { TranslatedReplicationStream } from './translated-replication-stream.js';
-import { EndOfTurnFlush } from './end-of-turn-flush.js';
+import { TranslatedReplicationStream } from './stream/translated-replication-stream.js';
+import { EndOfTurnFlush } from './stream/end-of-turn-flush.js';
 import type { AcknowledgedWrite } from '../engine/persistence/aof/fsync-watermark.js';
 import { Consistency } from './consistency/consistency.js';
 

@@ -9,7 +9,7 @@ import { EventEmitter } from 'eventemitter3';
 import { logFieldsOf, type FailoverEvent, type FailoverOccurrence } from '../failover/events.js';
 import { FailoverHistory } from '../failover/failover-history.js';
 import type { NodeId } from '../failover/node-ids.js';
-import type { VoteLedger } from '../failover/vote-ledger.js';
+import type { VoteLedger } from '../failover/voting/vote-ledger.js';
 import type { LogFields, Logger } from '../base/log/logger.js';
 import type { Clock } from '../base/platform/platform.js';
 import type { PubSub } from '../engine/server/pubsub.js';

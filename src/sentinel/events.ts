@@ -5,7 +5,7 @@
  * A step of a failover is a {@link FailoverOccurrence}, any other event a {@link SentinelOccurrence}. Texts that Redis
  * Sentinel does not have follow a `#`, like its `#quorum`.
  */
-import { describeChain } from '../failover/early-failure-detection.js';
+import { describeChain } from '../failover/detection/early-failure-detection.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { AbortReason, FailoverOccurrence, HoldReason, NamedRefusal } from '../failover/events.js';
 import type { PeerReference } from '../failover/node-ids.js';

@@ -6,10 +6,10 @@
  */
 import type { ConfigWriter } from '../base/config/config-writer.js';
 import type { ServerConfig } from '../base/config/server-config.js';
-import { Election } from '../failover/election.js';
+import { Election } from '../failover/sentinel/election.js';
 import type { Epoch } from '../failover/epoch.js';
 import { toNodeId, type NodeId } from '../failover/node-ids.js';
-import { VoteLedger } from '../failover/vote-ledger.js';
+import { VoteLedger } from '../failover/voting/vote-ledger.js';
 import type { Logger } from '../base/log/logger.js';
 import type { Network, Platform, Timer } from '../base/platform/platform.js';
 import type { Acl } from '../engine/server/acl/acl.js';

@@ -3,7 +3,7 @@
  *
  * No instance is forgotten while the master is suspected or being replaced, because then every replica and every vote may be needed.
  */
-import { countStaleSentinels } from '../failover/stale-sentinel-removal.js';
+import { countStaleSentinels } from '../failover/sentinel/stale-sentinel-removal.js';
 import { isNumericAddress } from '../base/platform/ip-address.js';
 import { joinHostPort, sameAddress, type InstanceAddress } from './instances/address.js';
 import type { WatchedInstance } from './instances/instance.js';

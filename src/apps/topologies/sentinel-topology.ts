@@ -6,7 +6,7 @@ import type { HostAndPort } from '../../client/address.js';
 import { fieldsOf } from '../../client/reply.js';
 import { maxOf } from '../../base/platform/arrays.js';
 import type { Platform } from '../../base/platform/platform.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import {
   linesWith,
   resumedConfiguration,

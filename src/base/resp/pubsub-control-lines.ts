@@ -11,5 +11,5 @@ export const UNRETAINED_NOTICE = '%';
 export const CHECKPOINT_NOTICE = '&';
 /** The server is no longer a master, and the subscriber has all its messages. */
 export const END_NOTICE = '.';
-/** `<low>:<high>:<count of gains>`: the rank of the further messages for slots (cluster/pubsub-ordering.ts). */
+/** `<low>:<high>:<count of gains>`: the rank of the further messages for slots (cluster/messaging/pubsub-ordering.ts). */
 export const RANK_NOTICE = '$';

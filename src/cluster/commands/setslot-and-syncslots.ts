@@ -5,7 +5,7 @@
 import { timeoutMsArgument } from '../../engine/commands/arguments.js';
 import { isWord } from '../../base/resp/ascii.js';
 import type { Client } from '../../engine/server/clients/client.js';
-import { setSlotRecords, syncSlotsRecords } from '../slot-migration-translation.js';
+import { setSlotRecords, syncSlotsRecords } from '../slot-migration/slot-migration-translation.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';
 import {

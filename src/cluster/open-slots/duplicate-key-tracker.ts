@@ -14,7 +14,7 @@ import type { Database } from '../../data/keyspace/database.js';
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import type { CopyRemoval, TargetCopies } from '../../engine/server/keys/migration-duplicate-keys.js';
 import type { Server } from '../../engine/server/server.js';
-import type { SlotMoveRecords } from '../slot-move-records.js';
+import type { SlotMoveRecords } from '../slots/slot-move-records.js';
 import type { NodeContext } from '../node-context.js';
 import { shardMasterOf } from '../rules/shard-master.js';
 import type { ClusterView } from '../view/cluster-view.js';

@@ -12,7 +12,7 @@
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { BytesSet } from '../../base/resp/bytes-map.js';
 import { keySlot } from '../../base/resp/key-slot.js';
-import type { RecordedState } from '../slot-move-records.js';
+import type { RecordedState } from '../slots/slot-move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { isSlot, SlotSet, type Slot } from '../view/slots.js';
 

@@ -1,7 +1,7 @@
 /**
  * `cluster_state` as this node sees it, by the rules of Redis 7.2. The caller provides the time and the timer.
  */
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 

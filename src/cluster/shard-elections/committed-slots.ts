@@ -4,7 +4,7 @@
  */
 import { LAST_EPOCH, laterEpoch, NO_EPOCH, toEpoch, type Epoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/node-ids.js';
-import type { SlotMoveRecords } from '../slot-move-records.js';
+import type { SlotMoveRecords } from '../slots/slot-move-records.js';
 import type { NodeContext } from '../node-context.js';
 import { maxEpoch } from '../rules/slot-claims.js';
 import type { KnownNode } from '../view/node.js';

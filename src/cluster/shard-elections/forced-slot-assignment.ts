@@ -1,10 +1,10 @@
 /** Gives this node's shard the slots that its member has chosen after a loss of data (member/decisions/slot-recovery-plan.ts). */
 import type { ClusterActions } from '../cluster-actions.js';
-import type { BusMessageSender } from '../bus-message-sender.js';
+import type { BusMessageSender } from '../messaging/bus-message-sender.js';
 import type { NodeContext } from '../node-context.js';
 import type { OpenSlots } from '../open-slots/open-slots.js';
-import type { SlotOwnership } from '../slot-ownership.js';
-import type { StateMonitor } from '../state-monitor.js';
+import type { SlotOwnership } from '../slots/slot-ownership.js';
+import type { StateMonitor } from '../failure-detection/state-monitor.js';
 import { formatRanges } from '../view/slot-ranges.js';
 import type { SlotSet } from '../view/slots.js';
 import type { SlotClaimConflicts } from './slot-claim-conflicts.js';

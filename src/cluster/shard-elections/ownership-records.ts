@@ -6,7 +6,7 @@
  * - `took shard name`: the last atomic migration that this shard has received from the named shard. A source has at most one open grant.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
-import type { RecordedState } from '../slot-move-records.js';
+import type { RecordedState } from '../slots/slot-move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { SlotSet } from '../view/slots.js';
 

@@ -3,8 +3,8 @@
  * announced. So a replaced master cannot obtain one, and a shard's epochs grow with its terms.
  */
 import { laterEpoch } from '../../failover/epoch.js';
-import type { SlotMoveCommitWaiter } from '../slot-move-commit-waiter.js';
-import type { BusMessageSender } from '../bus-message-sender.js';
+import type { SlotMoveCommitWaiter } from '../slots/slot-move-commit-waiter.js';
+import type { BusMessageSender } from '../messaging/bus-message-sender.js';
 import type { NodeContext } from '../node-context.js';
 import type { WorkScheduler } from '../work-scheduler.js';
 import type { CommittedSlots } from './committed-slots.js';

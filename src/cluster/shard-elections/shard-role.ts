@@ -9,12 +9,16 @@ import { CANDIDATE_TIMEOUT_MS } from '../../failover/durable/timeouts.js';
 import { laterEpoch } from '../../failover/epoch.js';
 import type { Replication } from '../../replication/replication.js';
 import type { MessageHeader } from '../bus/message.js';
-import { describeNode, peerReference, type FailoverEventPublisher } from '../failover-event-publisher.js';
-import type { ManualFailover } from '../manual-failover.js';
-import type { BusMessageSender } from '../bus-message-sender.js';
+import {
+  describeNode,
+  peerReference,
+  type FailoverEventPublisher,
+} from '../events/failover-event-publisher.js';
+import type { ManualFailover } from '../elections/manual-failover.js';
+import type { BusMessageSender } from '../messaging/bus-message-sender.js';
 import type { NodeContext } from '../node-context.js';
-import type { LocalRole } from '../local-role.js';
-import type { SlotOwnership } from '../slot-ownership.js';
+import type { LocalRole } from '../membership/local-role.js';
+import type { SlotOwnership } from '../slots/slot-ownership.js';
 import type { KnownNode } from '../view/node.js';
 import { replicationPortOf } from '../view/ports.js';
 import type { WorkScheduler } from '../work-scheduler.js';

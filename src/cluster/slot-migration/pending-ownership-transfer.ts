@@ -6,7 +6,7 @@
  * ones, but serve them only after the target has said that it does not have them.
  */
 import { toNodeId } from '../../failover/node-ids.js';
-import type { RecordedState } from '../slot-move-records.js';
+import type { RecordedState } from '../slots/slot-move-records.js';
 import type { KnownNode } from '../view/node.js';
 import { parseRanges } from '../view/slot-ranges.js';
 import { SlotSet } from '../view/slots.js';

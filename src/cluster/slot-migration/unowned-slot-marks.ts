@@ -8,7 +8,7 @@
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import type { Keyspace } from '../../data/keyspace/keyspace.js';
 import { HiddenImportingSlots } from '../../data/keyspace/hidden-importing-slots.js';
-import type { RecordedState } from '../slot-move-records.js';
+import type { RecordedState } from '../slots/slot-move-records.js';
 import type { SlotSet } from '../view/slots.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 

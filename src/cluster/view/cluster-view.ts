@@ -7,7 +7,7 @@
  */
 import type { Epoch } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/node-ids.js';
-import { VoteLedger } from '../../failover/vote-ledger.js';
+import { VoteLedger } from '../../failover/voting/vote-ledger.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import type { KnownNode } from './node.js';
 import { OpenSlotPeers } from './open-slot-peers.js';

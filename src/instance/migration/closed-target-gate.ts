@@ -8,7 +8,7 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Command, CommandSpec } from '../../engine/server/dispatch/command.js';
 import { GateRank, type Gate } from '../../engine/server/dispatch/command-gates.js';
 import type { Server } from '../../engine/server/server.js';
-import { writesKeys } from '../../replication/role-command-gates.js';
+import { writesKeys } from '../../replication/role/role-command-gates.js';
 import { MIGRATION_COMMAND, SLOT_MOVES } from './migration-record.js';
 
 /** Failovers and monitoring depend on these channels. */

@@ -6,7 +6,7 @@
  * so it finds the change.
  */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { ShardView } from '../decisions/shard-view.js';
 import type { ShardId } from '../model/shard-layout.js';

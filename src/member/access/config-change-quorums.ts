@@ -3,7 +3,7 @@
  *
  * A change is stored by a majority of each shard (a group is one shard). So a majority of any shard has all changes between them.
  */
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { LocalGroupView } from '../decisions/local-group-view.js';
 import type { MemberName } from '../model/member-list.js';

@@ -6,7 +6,7 @@
  * is reinstated when it is written into the file of a running member, or when a majority has it.
  */
 import type { Platform } from '../../base/platform/platform.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { StatusConditionTimer } from '../model/status-condition-timer.js';
 import type { MemberName } from '../model/member-list.js';

@@ -1,7 +1,7 @@
 /** Rotates the members' shared secret (keyring.ts): when a member has left, when a client password is retired, and on an admin command. */
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import { mayHaveVote } from '../decisions/member-removal.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberDirectory } from '../directory/member-directory.js';

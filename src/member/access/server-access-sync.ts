@@ -5,7 +5,7 @@
 import type { Platform } from '../../base/platform/platform.js';
 import type { Assignment, Subject } from '../../instance/administration/config-changes.js';
 import type { Instruction, ServerStatus } from '../../instance/administration/member-protocol.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { ServerProcess } from '../components/server-process.js';
 import type { LocalGroupView } from '../decisions/local-group-view.js';
 import { StatusConditionTimer } from '../model/status-condition-timer.js';

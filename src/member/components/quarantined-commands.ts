@@ -3,7 +3,7 @@
  * until they expire.
  */
 import type { QuarantinedCall } from '../../instance/administration/member-protocol.js';
-import type { StalledCommand } from '../../failover/stalled-command-file.js';
+import type { StalledCommand } from '../../failover/detection/stalled-command-file.js';
 import { hasReached, type Deadlines } from '../model/reconcile-scheduler.js';
 import type { MemberSettings } from '../model/settings.js';
 import { MIN_QUARANTINE_MS } from '../timeouts.js';

@@ -14,7 +14,7 @@ import {
   STALL_FILE,
   type StalledCommand,
   type WorkHeartbeat,
-} from '../../failover/stalled-command-file.js';
+} from '../../failover/detection/stalled-command-file.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { OverloadReport } from '../model/overload-report.js';
 import { describeStall, type StallReport } from '../model/stalled-command-report.js';

@@ -17,7 +17,7 @@ import {
   originOf,
   shortId,
 } from '../../replication/dataset/identity.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { ServerProcess } from '../components/server-process.js';
 import {
   awaitedIn,

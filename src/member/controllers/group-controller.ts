@@ -195,7 +195,7 @@ export class GroupController implements Controller {
 
   /**
    * Tells the server which masters the Sentinel ports announce, so that a former master can disconnect the clients that a port has sent to
-   * it (replication/demoted-master-clients.ts).
+   * it (replication/role/demoted-master-clients.ts).
    */
   private notifyAnnouncedMasters({ localMember, others }: GroupView, { current }: MasterAnnouncer): void {
     const masters = [current.master, ...others.map(({ sentinel }) => sentinel?.master)];

@@ -2,7 +2,7 @@
  * Decides when a member with corrupt files may resynchronize from the others, and which replica succeeds a master with a failing disk.
  * Pure.
  */
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { MemberName } from '../model/member-list.js';
 import type { ServerReport } from '../model/status-report.js';
 import type { GroupView } from './group-view.js';

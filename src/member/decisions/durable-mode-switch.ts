@@ -5,7 +5,7 @@
  * it.
  */
 import type { GroupRecord } from '../../failover/durable/membership-record.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import { dataMembers, votingWitness, type MemberList } from '../model/member-list.js';
 import { waiting, type MemberCondition } from '../model/status-conditions.js';
 import type { Group, GroupSize, ServerReport } from '../model/status-report.js';

@@ -2,7 +2,7 @@
  * The layout with which a cluster continues after `accept-loss`. Its version jumps, so no layout on a disk that returns replaces
  * it. Pure.
  */
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import { type Layout } from '../model/shard-layout.js';
 import type { MemberName } from '../model/member-list.js';
 import type { GroupView } from './group-view.js';

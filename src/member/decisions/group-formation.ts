@@ -5,7 +5,7 @@
  * ids. A member that has seen a run id never gets an older report of that peer. So a response from before a restart or the loss of a disk
  * cannot help to found a second group.
  */
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { Contacts } from '../model/peer-contact.js';
 import type { Keyring } from '../model/keyring.js';
 import { shardedLayoutOf } from '../model/shard-layout.js';

@@ -1,6 +1,6 @@
 /** The group view: the members, the shards and their health, as a pure function of the members' latest reports. All other decisions read it. */
 import { invariant } from '../../failover/durable/invariant.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { Contact, Contacts } from '../model/peer-contact.js';
 import { hostsOf, isSameShard, shardedLayoutOf, type NamedShard, type Shard } from '../model/shard-layout.js';
 import { describeList, type MemberList, type MemberName } from '../model/member-list.js';

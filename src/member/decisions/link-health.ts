@@ -3,7 +3,7 @@
  *
  * A bad link has two ends. A member is blamed only if its links to a majority are bad, so one broken member cannot accuse a healthy one.
  */
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { MemberName } from '../model/member-list.js';
 import type { MemberCondition } from '../model/status-conditions.js';
 import type { LinkReport, ServerReport } from '../model/status-report.js';

@@ -3,7 +3,7 @@
  * Pure.
  */
 import { CLOCK_TOLERANCE_MS } from '../../engine/server/expiry-clock.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 
 /**
  * The clock correction that this member's server should have; null if it has none yet, and too few clocks are known.

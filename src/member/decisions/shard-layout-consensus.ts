@@ -18,7 +18,7 @@
  * A quorum is a majority of the acceptors that still have the directory which the layout records, or else all acceptors. So any two
  * quorums share a member that remembers its vote. The next version records the new directory, which cannot have voted before.
  */
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import {
   hostsIn,
   isShardedLayout,

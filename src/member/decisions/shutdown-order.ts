@@ -4,7 +4,7 @@
  * A Kubernetes rollout stops the next member even if another one is down. After a scale-down it stops the removed members and the last
  * remaining one simultaneously. So with `--stop-wait` the members take turns by themselves.
  */
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import { hostsOf } from '../model/shard-layout.js';
 import type { MemberName } from '../model/member-list.js';
 import { serverIn, type Report } from '../model/status-report.js';

@@ -4,7 +4,7 @@
  * A copy of a data directory has the group's secret and addresses, so its components would join the original group. They therefore start
  * only after the member has probed the addresses at which its original would run.
  */
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { Contacts } from '../model/peer-contact.js';
 import type { Keyring } from '../model/keyring.js';
 import { shardedLayoutOf } from '../model/shard-layout.js';

@@ -1,6 +1,6 @@
 /** Keeps the dataset clock of this member's server at the time of the majority (decisions/majority-clock.ts). */
 import { MEMBER_COMMAND, type ClockCorrection } from '../../instance/administration/member-protocol.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { ComponentContext, ServerProcess } from '../components/server-process.js';
 import { decideCorrection } from '../decisions/majority-clock.js';
 import type { LocalGroupView } from '../decisions/local-group-view.js';

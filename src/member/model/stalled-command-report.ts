@@ -1,5 +1,5 @@
 /** A command that has stalled or crashed a member's server. Pure. */
-import type { StalledCommand } from '../../failover/stalled-command-file.js';
+import type { StalledCommand } from '../../failover/detection/stalled-command-file.js';
 
 export const STALL_OUTCOMES = ['running', 'ended', 'killed', 'crashed'] as const;
 

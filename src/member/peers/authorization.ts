@@ -1,6 +1,6 @@
 /** Authorizes a request at the peer port: decides what its sender may get from this member. Pure. */
 import { UNNAMED_VERSION, versionRefusal } from '../../failover/protocol-version.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import type { Keyring } from '../model/keyring.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Report } from '../model/status-report.js';

@@ -5,7 +5,7 @@
 import { infoFields } from '../../client/info.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import {
   announcementAbove,
   announcementsIn,

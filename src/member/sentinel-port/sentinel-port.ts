@@ -17,7 +17,7 @@ import { defaultPeriods } from '../../sentinel/timing-parameters.js';
 import { Client } from '../../engine/server/clients/client.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import { listeningOnAll } from '../addresses/bind-addresses.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { ServeError } from '../model/errors.js';

@@ -1,6 +1,6 @@
 /** A client's connection to the proxy, with its commands and its output. A subclass routes the commands to a group or a cluster. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import type { StalledCommand } from '../../failover/stalled-command-file.js';
+import type { StalledCommand } from '../../failover/detection/stalled-command-file.js';
 import type { Connection, ConnectionHandler, Timer } from '../../base/platform/platform.js';
 import { MIN_CLIENT_TIMEOUT_MS } from '../../base/resp/client-timeout-detection.js';
 import { Kind } from '../commands/kinds.js';

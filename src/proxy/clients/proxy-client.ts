@@ -5,7 +5,7 @@
  * server while the client does not read its replies, nor from a client while the server does not accept its commands.
  */
 import type { HostAndPort } from '../../client/address.js';
-import type { StalledCommand } from '../../failover/stalled-command-file.js';
+import type { StalledCommand } from '../../failover/detection/stalled-command-file.js';
 import type { Connection } from '../../base/platform/platform.js';
 import { OBSERVER_NAME } from '../../base/resp/well-known-names.js';
 import { Kind, kindWithoutArguments } from '../commands/kinds.js';

@@ -5,7 +5,7 @@
  * Every event ends with {@link ClusterClient.advance}, which sends what can be sent and applies back-pressure.
  */
 import type { HostAndPort } from '../../client/address.js';
-import type { StalledCommand } from '../../failover/stalled-command-file.js';
+import type { StalledCommand } from '../../failover/detection/stalled-command-file.js';
 import type { Connection } from '../../base/platform/platform.js';
 import { AcceptedClient } from '../clients/accepted-client.js';
 import { endsTransaction, Kind } from '../commands/kinds.js';

@@ -1,6 +1,6 @@
 /** One link of a client to a server, with the components that live and end with it. Nothing here refers to another link of the client. */
 import { sameAddress, type HostAndPort } from '../../client/address.js';
-import type { StalledCommand } from '../../failover/stalled-command-file.js';
+import type { StalledCommand } from '../../failover/detection/stalled-command-file.js';
 import { Kind } from '../commands/kinds.js';
 import { blameFor } from '../in-flight/poison-commands.js';
 import type { LostLink } from '../in-flight/resolve-after-disconnect.js';

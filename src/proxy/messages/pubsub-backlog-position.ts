@@ -10,7 +10,7 @@ import { ReplyType } from '../framing/reply-scanner.js';
 
 const TWO = 50;
 
-/** A message precedes those of other shards whose range lies wholly above its own (src/cluster/pubsub-ordering.ts). */
+/** A message precedes those of other shards whose range lies wholly above its own (src/cluster/messaging/pubsub-ordering.ts). */
 export interface Rank {
   readonly low: number;
   readonly high: number;

@@ -4,7 +4,7 @@ import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
 import { isWord } from '../../base/resp/ascii.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandSpec } from '../../engine/server/dispatch/command.js';
-import type { FailoverOptions } from '../coordinated-failover.js';
+import type { FailoverOptions } from '../switchover/coordinated-failover.js';
 import type { Replication } from '../replication.js';
 
 export function failoverCommand(replication: Replication): CommandSpec {

@@ -176,7 +176,7 @@ function takeVerdict(
   client.reply.ok();
 }
 
-/** The two forms of a record about a slot move (cluster/slot-move-records.ts); null for any other option. */
+/** The two forms of a record about a slot move (cluster/slots/slot-move-records.ts); null for any other option. */
 function slotRecordIn(option: string, value: string): string | null {
   if (option === 'slot-import') return value;
   return option === 'capa' && value.startsWith(SLOT_RECORD_PREFIX)

@@ -3,7 +3,7 @@ import type { Persistence } from '../../engine/persistence/persistence.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Server } from '../../engine/server/server.js';
 import type { DiskBacklog } from '../disk-backlog/disk-backlog.js';
-import type { History } from '../history.js';
+import type { History } from '../stream/history.js';
 import type { Replicas } from '../master/replicas.js';
 import type { HeardSentinel } from '../switchover/sentinel-announcements.js';
 

@@ -16,9 +16,9 @@ import type { ByteRun } from '../../engine/persistence/aof/aof-backlog.js';
 import { NO_BYTES } from '../../base/resp/buffer-operations.js';
 import { encodeCommands } from '../../base/resp/command-writer.js';
 import { Request } from '../../base/resp/request.js';
-import type { BacklogCursor } from '../backlog.js';
+import type { BacklogCursor } from '../stream/backlog.js';
 import { MESSAGE_BACKLOG_RECORD, MESSAGE_RECORD_PREFIX } from '../replconf-records.js';
-import { GETACK, PING } from '../outgoing-stream.js';
+import { GETACK, PING } from '../stream/outgoing-stream.js';
 
 /** The annotation for a section during which the stream has not advanced. */
 export const NO_EDITS = `${EDITS_PREFIX}\r\n`;

@@ -6,7 +6,7 @@ import type { Span } from '../../engine/persistence/aof/backlog-index.js';
 import type { FileHandle, Platform } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { NO_BYTES } from '../../base/resp/buffer-operations.js';
-import type { Backlog, BacklogCursor, StreamCursor } from '../backlog.js';
+import type { Backlog, BacklogCursor, StreamCursor } from '../stream/backlog.js';
 import { toOffset } from '../ids-and-offsets.js';
 import { AofSpanDecoder } from './aof-span-decoder.js';
 import type { ReplicationStreamRecorder } from './replication-stream-recorder.js';

@@ -14,8 +14,8 @@ import {
 import type { AofBacklog, AofSection } from '../../engine/persistence/aof/aof-backlog.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Knobs } from '../../base/platform/tuning-constants.js';
-import type { BacklogCursor } from '../backlog.js';
-import type { History } from '../history.js';
+import type { BacklogCursor } from '../stream/backlog.js';
+import type { History } from '../stream/history.js';
 import { toOffset } from '../ids-and-offsets.js';
 import { EditWriter, NO_EDITS } from './aof-to-replication-edits.js';
 

@@ -9,7 +9,7 @@ import { Deque } from '../../data/keyspace/store/deque.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 import type { Replicas } from '../master/replicas.js';
-import type { OutgoingStream } from '../outgoing-stream.js';
+import type { OutgoingStream } from '../stream/outgoing-stream.js';
 import type { WriteQuorumWait } from './write-quorum-wait.js';
 import { MemberOffsets } from './member-offsets.js';
 import { SLOW_WRITE_SAMPLE_MS, SLOW_WRITE_WINDOW_MS } from './master-timings.js';

@@ -8,7 +8,7 @@ import type { Client } from '../../engine/server/clients/client.js';
 import { GateRank, type Gate } from '../../engine/server/dispatch/command-gates.js';
 import { revealsData } from '../../engine/server/clients/data-independent-replies.js';
 import type { Server } from '../../engine/server/server.js';
-import { READONLY } from '../role-command-gates.js';
+import { READONLY } from '../role/role-command-gates.js';
 import { isSentinel } from './write-quorum-gate.js';
 
 const NOTLEADING = 'NOTLEADING This server is not the master any more.';

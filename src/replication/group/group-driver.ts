@@ -21,7 +21,7 @@ import type { Term } from '../../failover/durable/term.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { Timer } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
-import type { History } from '../history.js';
+import type { History } from '../stream/history.js';
 import type { MasterLink } from '../replica/master-link.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import { announceChange } from '../switchover/sentinel-announcements.js';

@@ -3,7 +3,7 @@ import { replicationPort } from '../../base/config/client-port.js';
 import { announcedReplicationPort } from '../announced-port.js';
 import type { ReplicaLink, ServerFacts } from '../../failover/durable/state-machine-types.js';
 import type { Server } from '../../engine/server/server.js';
-import type { History } from '../history.js';
+import type { History } from '../stream/history.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { MasterLink } from '../replica/master-link.js';
 import { RESPONSE_TIMEOUT_MS } from '../../failover/durable/timeouts.js';

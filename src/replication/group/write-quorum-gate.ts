@@ -9,7 +9,7 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import { GateRank, type Gate } from '../../engine/server/dispatch/command-gates.js';
 import { revealsData } from '../../engine/server/clients/data-independent-replies.js';
-import { NOREPLICAS, writesKeys } from '../role-command-gates.js';
+import { NOREPLICAS, writesKeys } from '../role/role-command-gates.js';
 import type { MemberOffsets } from './member-offsets.js';
 
 const NOREPLICAS_TO_READ = 'NOREPLICAS Not enough replicas to confirm that this is still the master.';

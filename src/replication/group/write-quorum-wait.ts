@@ -16,7 +16,7 @@ import type { Gate } from '../../engine/server/dispatch/command-gates.js';
 import type { ReplicaConfirmation } from '../../engine/server/clients/replies-awaiting-durability.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
-import type { History } from '../history.js';
+import type { History } from '../stream/history.js';
 import type { Replicas } from '../master/replicas.js';
 import { BLOCKED_BY_DISK, notLeadingGate, tooFewMembersGate, type GatedGroup } from './write-quorum-gate.js';
 import { disconnectDataClients } from './former-master-clients.js';

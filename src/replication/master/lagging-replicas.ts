@@ -1,7 +1,7 @@
 /** The stream that is kept for lagging replicas, as memory that a server under pressure can release (engine/server/memory/pressure.ts). */
 import type { ReleasableMemory } from '../../engine/server/memory/pressure.js';
 import type { Server } from '../../engine/server/server.js';
-import type { OutgoingStream } from '../outgoing-stream.js';
+import type { OutgoingStream } from '../stream/outgoing-stream.js';
 import type { ReplicaSession } from './replica-session.js';
 import { lagSeconds, type Replicas } from './replicas.js';
 

@@ -10,8 +10,8 @@ import type { Connection, ConnectionHandler } from '../../base/platform/platform
 import type { Client } from '../../engine/server/clients/client.js';
 import type { VoterStatus } from '../../failover/durable/voter-status.js';
 import type { MemberId } from '../../failover/durable/term.js';
-import { BacklogCursor, type StreamCursor } from '../backlog.js';
-import type { History } from '../history.js';
+import { BacklogCursor, type StreamCursor } from '../stream/backlog.js';
+import type { History } from '../stream/history.js';
 import { START, type Offset } from '../ids-and-offsets.js';
 import { Channel, frameHeader } from '../interleaved-full-sync.js';
 import { kindOf, type HandshakeCapabilities, type ReplicaKind } from './replica-capabilities.js';

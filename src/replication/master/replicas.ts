@@ -9,7 +9,7 @@
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
-import type { History } from '../history.js';
+import type { History } from '../stream/history.js';
 import type { Offset } from '../ids-and-offsets.js';
 import { readerOfKind } from './replica-capabilities.js';
 import type { ReplicaSession } from './replica-session.js';

@@ -11,7 +11,7 @@
 import type { Timer } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
 import { BATCH_MS } from '../group/master-timings.js';
-import type { OutgoingStream } from '../outgoing-stream.js';
+import type { OutgoingStream } from '../stream/outgoing-stream.js';
 import type { Replicas } from './replicas.js';
 
 /** With fewer turns than this in a batch, its timer costs as much as it saves. */

@@ -1,7 +1,7 @@
 /** Delays a shutdown until the replicas have all writes, and logs the replicas that still lag after the timeout. */
 import type { Server } from '../../engine/server/server.js';
 import type { ShutdownParticipant } from '../../engine/server/shutdown.js';
-import type { History } from '../history.js';
+import type { History } from '../stream/history.js';
 import { lagSeconds, type Replicas } from './replicas.js';
 
 /** @param isMaster a replica does not wait, because its own replicas can get the writes from its master */

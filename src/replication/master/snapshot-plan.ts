@@ -2,8 +2,8 @@
 import type { ReplicaSnapshots } from '../../engine/persistence/replica-snapshots.js';
 import { UnwritableData, type SnapshotFormat } from '../../engine/persistence/snapshot/rdb-version-choice.js';
 import type { BackLengthForm } from '../../data/rdb/listpack-size.js';
-import type { History } from '../history.js';
-import { needsValkey } from '../replica-incompatible-commands.js';
+import type { History } from '../stream/history.js';
+import { needsValkey } from '../stream/replica-incompatible-commands.js';
 import { readerOfKind, valkeyVersionOf, type HandshakeCapabilities } from './replica-capabilities.js';
 import type { ReplicaSession } from './replica-session.js';
 

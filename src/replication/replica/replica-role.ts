@@ -16,7 +16,7 @@ import type {
   SnapshotLoadResult,
 } from './snapshot-load.js';
 import { isSameHistory as isSame, type GroupIntroduction, type HandshakeOptions } from './handshake.js';
-import type { History } from '../history.js';
+import type { History } from '../stream/history.js';
 import { START, type Offset, type ReplicationId } from '../ids-and-offsets.js';
 import type { DataLossGuard } from '../data-loss-guard/data-loss-guard.js';
 import type { Rewind } from '../rewind/rewind.js';

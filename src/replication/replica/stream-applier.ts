@@ -20,7 +20,7 @@ import {
 } from '../../engine/server/dispatch/replay-error-monitor.js';
 import type { Server } from '../../engine/server/server.js';
 import { advance, type Offset } from '../ids-and-offsets.js';
-import type { OutgoingStream } from '../outgoing-stream.js';
+import type { OutgoingStream } from '../stream/outgoing-stream.js';
 import { DiskErrorWritePolicy } from './disk-error-write-policy.js';
 
 const NOTHING = Buffer.alloc(0);

@@ -10,7 +10,7 @@ import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
 import type { PubSub } from '../../engine/server/pubsub.js';
 import type { MemberAddress } from '../../failover/durable/membership-record.js';
 import type { Server } from '../../engine/server/server.js';
-import type { DemotedMasterClients } from '../demoted-master-clients.js';
+import type { DemotedMasterClients } from '../role/demoted-master-clients.js';
 
 /** The maximum wait for a sentinel to announce the new master. It is longer than sentinels need to agree. */
 const MAX_WAIT_MS = 1000;

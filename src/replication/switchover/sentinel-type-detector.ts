@@ -5,7 +5,7 @@
 import type { Timer } from '../../base/platform/platform.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import { isSentinel } from '../group/write-quorum-gate.js';
 import { announceChange } from './sentinel-announcements.js';
 import { RESPONSE_TIMEOUT_MS } from './successor-candidates.js';

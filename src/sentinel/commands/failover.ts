@@ -1,8 +1,8 @@
 /** The subcommands of failovers: queries of other sentinels, and SENTINEL FAILOVER. */
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
-import type { ManualMode } from '../../failover/election-types.js';
+import type { ManualMode } from '../../failover/sentinel/election-types.js';
 import { toNodeId } from '../../failover/node-ids.js';
-import { votesNeeded } from '../../failover/vote-count.js';
+import { votesNeeded } from '../../failover/voting/vote-count.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { parseInt64, parseSafeInteger } from '../../base/resp/numbers.js';
 import type { Client } from '../../engine/server/clients/client.js';

@@ -5,7 +5,7 @@ import { writeHistory } from '../../engine/commands/failover-history.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import { describeRefusal, type Ranking } from '../../failover/replica-ranking.js';
 import type { Client } from '../../engine/server/clients/client.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import { describeReadiness, type DurableReadiness } from '../failover/durable-readiness.js';
 import { dryRunsFor } from '../failover/failover-dry-run.js';
 import { announcedHost } from '../instances/address.js';

@@ -1,5 +1,5 @@
 /** The maps of SENTINEL MASTER, REPLICAS and SENTINELS, with Redis's names and order of fields. */
-import type { SentinelLeadership } from '../../failover/sentinel-leadership.js';
+import type { SentinelLeadership } from '../../failover/sentinel/sentinel-leadership.js';
 import { NO_EPOCH } from '../../failover/epoch.js';
 import { pushAll } from '../../base/platform/arrays.js';
 import type { ReplySink } from '../../base/resp/reply-sink.js';

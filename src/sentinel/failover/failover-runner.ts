@@ -7,16 +7,16 @@ import type {
   ElectionInput,
   ElectionFacts,
   ManualMode,
-} from '../../failover/election-types.js';
+} from '../../failover/sentinel/election-types.js';
 import { NO_EPOCH } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/node-ids.js';
-import { SentinelLeadership } from '../../failover/sentinel-leadership.js';
+import { SentinelLeadership } from '../../failover/sentinel/sentinel-leadership.js';
 import type {
   LeadershipAction,
   LeadershipFacts,
   LeadershipInput,
   LeadershipReport,
-} from '../../failover/sentinel-leadership-types.js';
+} from '../../failover/sentinel/sentinel-leadership-types.js';
 import type { Ranking } from '../../failover/replica-ranking.js';
 import { ReplyError } from '../../client/reply.js';
 import { earlier } from '../instance-scheduler.js';

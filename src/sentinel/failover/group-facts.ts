@@ -1,8 +1,8 @@
 /** A sentinel's knowledge of a group, as facts for the decisions in src/failover/. */
-import type { ElectionFacts, ElectionMode, Elector } from '../../failover/election-types.js';
+import type { ElectionFacts, ElectionMode, Elector } from '../../failover/sentinel/election-types.js';
 import type { Epoch } from '../../failover/epoch.js';
 import type { NamedRefusal } from '../../failover/events.js';
-import type { LeadershipFacts, PromotionMethod } from '../../failover/sentinel-leadership-types.js';
+import type { LeadershipFacts, PromotionMethod } from '../../failover/sentinel/sentinel-leadership-types.js';
 import { rankReplicas, type Ranking } from '../../failover/replica-ranking.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import { hasEnoughResponders, rankingIfQuorumResponds } from './durable-readiness.js';

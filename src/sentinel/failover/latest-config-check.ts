@@ -7,7 +7,7 @@
  */
 import type { Reply } from '../../client/reply.js';
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
-import { majorityOf } from '../../failover/vote-count.js';
+import { majorityOf } from '../../failover/voting/vote-count.js';
 import { NO_DISCLOSURE } from '../configuration/persistent-state.js';
 import { isAddress } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';

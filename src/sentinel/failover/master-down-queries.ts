@@ -5,7 +5,7 @@
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { toNodeId, type NodeId } from '../../failover/node-ids.js';
-import type { Vote, VoteResponse } from '../../failover/vote-ledger.js';
+import type { Vote, VoteResponse } from '../../failover/voting/vote-ledger.js';
 import type { InstanceAddress } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Peer } from '../instances/peer.js';

@@ -3,7 +3,7 @@
  * follow the wrong master.
  */
 import type { Reply } from '../../client/reply.js';
-import { nextProbeMs } from '../../failover/early-failure-detection.js';
+import { nextProbeMs } from '../../failover/detection/early-failure-detection.js';
 import { isAddress } from './address.js';
 import { LatestConfigCheck } from '../failover/latest-config-check.js';
 import {

@@ -11,8 +11,8 @@
 import { CommandLink, type CommandLinkOwner, type ReplyCallback } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { PeerRole } from '../../failover/node-ids.js';
-import { RefusedConnections } from '../../failover/refused-connections.js';
-import { FailureSuspicion } from '../../failover/failure-suspicion.js';
+import { RefusedConnections } from '../../failover/detection/refused-connections.js';
+import { FailureSuspicion } from '../../failover/detection/failure-suspicion.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Network, Timers } from '../../base/platform/platform.js';
 import { isConnectionRefused } from '../../base/platform/system-errors.js';

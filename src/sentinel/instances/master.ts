@@ -2,12 +2,16 @@
  * A monitored master and its group: settings, replicas, other sentinels, the agreement on its failure, and the failover
  * that is under way.
  */
-import { FailureAgreement, FailureReports } from '../../failover/failure-agreement.js';
-import { EarlyFailureDetection, UNPROVEN, type Verdict } from '../../failover/early-failure-detection.js';
+import { FailureAgreement, FailureReports } from '../../failover/detection/failure-agreement.js';
+import {
+  EarlyFailureDetection,
+  UNPROVEN,
+  type Verdict,
+} from '../../failover/detection/early-failure-detection.js';
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
-import type { Election } from '../../failover/election.js';
+import type { Election } from '../../failover/sentinel/election.js';
 import type { NodeId } from '../../failover/node-ids.js';
-import type { SentinelLeadership } from '../../failover/sentinel-leadership.js';
+import type { SentinelLeadership } from '../../failover/sentinel/sentinel-leadership.js';
 import type { EligibilityLimits } from '../../failover/replica-ranking.js';
 import { isAddress, sameAddress, type InstanceAddress } from './address.js';
 import { earlier } from '../instance-scheduler.js';

@@ -1,8 +1,8 @@
 /** Another sentinel that watches the same master. */
-import type { Elector } from '../../failover/election-types.js';
+import type { Elector } from '../../failover/sentinel/election-types.js';
 import { NO_EPOCH } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/node-ids.js';
-import type { Vote } from '../../failover/vote-ledger.js';
+import type { Vote } from '../../failover/voting/vote-ledger.js';
 import { Instance } from './instance.js';
 import type { InstanceLink } from './instance-link.js';
 import type { MonitoredMaster } from './master.js';

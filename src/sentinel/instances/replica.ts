@@ -1,5 +1,5 @@
 /** A replica of a monitored master. */
-import type { ReplicaLinkReport } from '../../failover/early-failure-detection.js';
+import type { ReplicaLinkReport } from '../../failover/detection/early-failure-detection.js';
 import type { DurableReplicaInfo, ReplicaFacts } from '../../failover/replica-ranking.js';
 import { isLocalMachineHost } from '../../base/platform/ip-address.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';

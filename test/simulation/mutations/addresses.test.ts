@@ -1,7 +1,7 @@
 /** Deliberate faults in the way that members come back at other addresses or with a new id, and in the way that they leave. */
-import { FailureDetector } from '../../../src/cluster/failure-detector.js';
-import { NodeRediscovery } from '../../../src/cluster/node-rediscovery.js';
-import { LocalRole } from '../../../src/cluster/local-role.js';
+import { FailureDetector } from '../../../src/cluster/failure-detection/failure-detector.js';
+import { NodeRediscovery } from '../../../src/cluster/membership/node-rediscovery.js';
+import { LocalRole } from '../../../src/cluster/membership/local-role.js';
 import type { KnownNode } from '../../../src/cluster/view/node.js';
 import { SentinelRequests } from '../../../src/replication/switchover/sentinel-requests.js';
 import { SuccessorCandidates } from '../../../src/replication/switchover/successor-candidates.js';

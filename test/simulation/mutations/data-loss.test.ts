@@ -1,5 +1,5 @@
 /** Deliberate faults in `data-loss-guards`. */
-import { ReplicaMigration } from '../../../src/cluster/replica-migration.js';
+import { ReplicaMigration } from '../../../src/cluster/membership/replica-migration.js';
 import { AsyncReplicaGuard } from '../../../src/replication/data-loss-guard/async-replica-guard.js';
 import { RescuedFiles } from '../../../src/engine/persistence/rescued-files/rescued-files.js';
 import type { ServerFacts } from '../../../src/replication/dataset/server-facts.js';

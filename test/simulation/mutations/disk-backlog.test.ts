@@ -1,9 +1,9 @@
 /** Deliberate faults in the use of the log as a backlog. */
-import { BacklogCursor } from '../../../src/replication/backlog.js';
+import { BacklogCursor } from '../../../src/replication/stream/backlog.js';
 import { DiskBacklog } from '../../../src/replication/disk-backlog/disk-backlog.js';
 import { AofSpanDecoder } from '../../../src/replication/disk-backlog/aof-span-decoder.js';
 import { EditWriter } from '../../../src/replication/disk-backlog/aof-to-replication-edits.js';
-import { History } from '../../../src/replication/history.js';
+import { History } from '../../../src/replication/stream/history.js';
 import { forksOf } from '../../../src/replication/ids-and-offsets.js';
 import { at, replicationScenario } from '../../simulator/scenarios/scenarios.js';
 import { simulate, testMutations, testMutationsWith } from './mutation.js';

@@ -1,5 +1,5 @@
 /** Deliberate faults in the way that a durable group gets a master again. */
-import { MasterHealth } from '../../../src/cluster/master-health.js';
+import { MasterHealth } from '../../../src/cluster/failure-detection/master-health.js';
 import { CandidateCatchUp } from '../../../src/failover/durable/candidate-catch-up.js';
 import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
 import { allMembers } from '../../../src/failover/durable/membership-record.js';

@@ -1,11 +1,11 @@
 /** Deliberate faults in the votes of sentinels and cluster nodes, and in their choice of a successor. */
-import { DatasetLineage } from '../../../src/cluster/dataset-lineage.js';
+import { DatasetLineage } from '../../../src/cluster/elections/dataset-lineage.js';
 import { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import { NodesStore } from '../../../src/cluster/nodes-file/store.js';
-import { FailureAgreement } from '../../../src/failover/failure-agreement.js';
-import { Election } from '../../../src/failover/election.js';
-import { SentinelLeadership } from '../../../src/failover/sentinel-leadership.js';
-import { VoteLedger } from '../../../src/failover/vote-ledger.js';
+import { FailureAgreement } from '../../../src/failover/detection/failure-agreement.js';
+import { Election } from '../../../src/failover/sentinel/election.js';
+import { SentinelLeadership } from '../../../src/failover/sentinel/sentinel-leadership.js';
+import { VoteLedger } from '../../../src/failover/voting/vote-ledger.js';
 import { FileSystem } from '../../../src/base/platform/virtual/disk/file-system.js';
 import { GroupDatasetHistory } from '../../../src/sentinel/history/group-dataset-history.js';
 import { ConfigurationStore } from '../../../src/sentinel/configuration/configuration-store.js';

@@ -1,5 +1,5 @@
 /** Deliberate faults in the handling of files and of snapshots that a replica cannot load. */
-import { FailoverEligibility } from '../../../src/cluster/failover-eligibility.js';
+import { FailoverEligibility } from '../../../src/cluster/elections/failover-eligibility.js';
 import { RewriteScheduler } from '../../../src/engine/persistence/aof/rewrite-scheduler.js';
 import { DiscardedDatasetState } from '../../../src/engine/persistence/discarded-dataset-state.js';
 import { Saving } from '../../../src/engine/persistence/saving.js';

@@ -1,6 +1,6 @@
 /** Deliberate faults in `down-when-refused`. */
-import { EarlyFailureDetection } from '../../../src/failover/early-failure-detection.js';
-import { RefusedConnections } from '../../../src/failover/refused-connections.js';
+import { EarlyFailureDetection } from '../../../src/failover/detection/early-failure-detection.js';
+import { RefusedConnections } from '../../../src/failover/detection/refused-connections.js';
 import { LatestConfigCheck } from '../../../src/sentinel/failover/latest-config-check.js';
 import { DECIDERS } from '../../simulator/faults/fault.js';
 import { at, clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';

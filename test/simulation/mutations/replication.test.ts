@@ -5,7 +5,7 @@ import { KeyspaceLoader } from '../../../src/engine/persistence/loading/keyspace
 import { SnapshotWalk } from '../../../src/engine/persistence/snapshot/snapshot-walk.js';
 import { FileSystem } from '../../../src/base/platform/virtual/disk/file-system.js';
 import { Replication } from '../../../src/replication/replication.js';
-import { History } from '../../../src/replication/history.js';
+import { History } from '../../../src/replication/stream/history.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
 import { Dispatcher } from '../../../src/engine/server/dispatch/dispatcher.js';
 import { at, replicationScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';

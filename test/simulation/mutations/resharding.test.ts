@@ -1,5 +1,5 @@
 /** Deliberate faults in slot moves that show when one end of the move fails. */
-import { ReplacedMasterSlots } from '../../../src/cluster/replaced-master-slots.js';
+import { ReplacedMasterSlots } from '../../../src/cluster/slots/replaced-master-slots.js';
 import { OpenSlots } from '../../../src/cluster/open-slots/open-slots.js';
 import { DuplicateKeyTracker } from '../../../src/cluster/open-slots/duplicate-key-tracker.js';
 import { UnownedSlotKeys } from '../../../src/cluster/slot-migration/unowned-slot-keys.js';

@@ -1,12 +1,12 @@
 /** Deliberate faults in the elections of sentinels with many masters, and of a cluster with `cluster-election-delay fast`. */
-import { ElectionRanking } from '../../../src/cluster/election-ranking.js';
-import { Ballot } from '../../../src/failover/cluster-candidacy.js';
-import { VoteCommitment } from '../../../src/failover/vote-commitment.js';
-import { VoteLedger } from '../../../src/failover/vote-ledger.js';
+import { ElectionRanking } from '../../../src/cluster/elections/election-ranking.js';
+import { Ballot } from '../../../src/failover/cluster/cluster-candidacy.js';
+import { VoteCommitment } from '../../../src/failover/voting/vote-commitment.js';
+import { VoteLedger } from '../../../src/failover/voting/vote-ledger.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { at, clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
-import { FailoverVoter } from '../../../src/cluster/failover-voter.js';
+import { FailoverVoter } from '../../../src/cluster/elections/failover-voter.js';
 import { testMutations } from './mutation.js';
 import { all, patch, type Patch } from './patch.js';
 

@@ -1,5 +1,5 @@
 /** Deliberate faults in the failovers of `vedette serve`. */
-import { FailureDetector } from '../../../src/cluster/failure-detector.js';
+import { FailureDetector } from '../../../src/cluster/failure-detection/failure-detector.js';
 import { DiskLatency } from '../../../src/failover/durable/disk-latency.js';
 import { Leader } from '../../../src/failover/durable/leader.js';
 import { SelfElectingPolicy } from '../../../src/failover/durable/policies/self-electing-policy.js';

@@ -11,7 +11,7 @@ import { Poller } from '../../../src/failover/durable/member-poll.js';
 import { NO_TERM } from '../../../src/failover/durable/term.js';
 import { MemberAddressSearch } from '../../../src/failover/durable/member-address-search.js';
 import { PendingOwnershipTransfer } from '../../../src/cluster/slot-migration/pending-ownership-transfer.js';
-import { SlotOwnership } from '../../../src/cluster/slot-ownership.js';
+import { SlotOwnership } from '../../../src/cluster/slots/slot-ownership.js';
 import { applyClaims } from '../../../src/cluster/rules/slot-claims.js';
 import { Shutdown } from '../../../src/engine/server/shutdown.js';
 import { NO_EPOCH } from '../../../src/failover/epoch.js';

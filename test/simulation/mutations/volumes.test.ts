@@ -8,7 +8,7 @@ import { SidecarDatasetFile } from '../../../src/member/directory/sidecar-datase
 import { SidecarProxy } from '../../../src/member/sidecar-proxy.js';
 import { StrayDataFiles } from '../../../src/member/repair/stray-data-files.js';
 import { foundingLabel } from '../../../src/replication/dataset/identity.js';
-import { History } from '../../../src/replication/history.js';
+import { History } from '../../../src/replication/stream/history.js';
 import { advance } from '../../../src/replication/ids-and-offsets.js';
 import {
   runVolumePlan,

@@ -4,7 +4,7 @@
  * alive, with an INFO reply as fresh, with the same priority, not stale or foreign by the sentinel's verdict, and with a link
  * to the master that was not down for too long.
  */
-import { ALREADY_MASTER_REASON } from '../../../src/failover/sentinel-leadership-types.js';
+import { ALREADY_MASTER_REASON } from '../../../src/failover/sentinel/sentinel-leadership-types.js';
 import type { ReplicaFacts } from '../../../src/failover/replica-ranking.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';
 import type { Scene } from '../run/scene.js';

@@ -5,7 +5,7 @@
 import { acceptorsOf } from '../../../src/member/decisions/shard-layout-consensus.js';
 import type { Layout } from '../../../src/member/model/shard-layout.js';
 import { shortName } from '../../../src/member/model/member-list.js';
-import { majorityOf } from '../../../src/failover/vote-count.js';
+import { majorityOf } from '../../../src/failover/voting/vote-count.js';
 import type { Command } from '../commands/command-line.js';
 import type { Scene } from '../run/scene.js';
 import { storedStates } from '../serve/member-states.js';

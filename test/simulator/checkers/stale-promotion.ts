@@ -4,7 +4,7 @@
  *
  * The exception is a successor that has restarted without writes of the former master, whose copy may then be the last one.
  */
-import { ALREADY_MASTER_REASON } from '../../../src/failover/sentinel-leadership-types.js';
+import { ALREADY_MASTER_REASON } from '../../../src/failover/sentinel/sentinel-leadership-types.js';
 import type { Scene } from '../run/scene.js';
 import type { Write } from '../workload/write-ledger.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';

@@ -1,6 +1,6 @@
 /** Gives each new server the counters of an old one (plan/families/old-age.ts). */
 import type { Server } from '../../../src/engine/server/server.js';
-import type { History } from '../../../src/replication/history.js';
+import type { History } from '../../../src/replication/stream/history.js';
 import { toOffset } from '../../../src/replication/ids-and-offsets.js';
 import type { Scene } from './scene.js';
 

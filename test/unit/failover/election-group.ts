@@ -5,10 +5,14 @@
  * Every decision is a number from the test, so a failing history can be replayed and shrunk.
  */
 import { toEpoch, type Epoch } from '../../../src/failover/epoch.js';
-import { Election } from '../../../src/failover/election.js';
-import type { ElectionAction, ElectionInput, ElectionFacts } from '../../../src/failover/election-types.js';
+import { Election } from '../../../src/failover/sentinel/election.js';
+import type {
+  ElectionAction,
+  ElectionInput,
+  ElectionFacts,
+} from '../../../src/failover/sentinel/election-types.js';
 import { toNodeId, type NodeId } from '../../../src/failover/node-ids.js';
-import { VoteLedger, type Vote } from '../../../src/failover/vote-ledger.js';
+import { VoteLedger, type Vote } from '../../../src/failover/voting/vote-ledger.js';
 
 const SUBJECT = 'm';
 

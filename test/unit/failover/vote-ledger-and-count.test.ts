@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { LAST_EPOCH, toEpoch } from '../../../src/failover/epoch.js';
 import { toNodeId } from '../../../src/failover/node-ids.js';
-import { countVotes, votesNeeded, type Ballot } from '../../../src/failover/vote-count.js';
-import { VoteLedger } from '../../../src/failover/vote-ledger.js';
+import { countVotes, votesNeeded, type Ballot } from '../../../src/failover/voting/vote-count.js';
+import { VoteLedger } from '../../../src/failover/voting/vote-ledger.js';
 
 const A = toNodeId('a');
 const B = toNodeId('b');

@@ -16,7 +16,7 @@ import { Propagation } from '../../../src/engine/server/dispatch/propagation.js'
 import { Transaction } from '../../../src/engine/server/dispatch/transaction.js';
 import { Output } from '../../../src/proxy/framing/output.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
-import { Backlog } from '../../../src/replication/backlog.js';
+import { Backlog } from '../../../src/replication/stream/backlog.js';
 import { StreamApplier } from '../../../src/replication/replica/stream-applier.js';
 import { all, patch, patchPrivateGetter, type Patch } from '../../simulation/mutations/patch.js';
 import { MASTER_NAME, SENTINEL_PORT, SimulatedSentinels } from '../../simulator/world/simulated-sentinels.js';

@@ -2,7 +2,7 @@
 import type { NodeView } from '../../../client/cluster-nodes.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
-import { majorityOf } from '../../../failover/vote-count.js';
+import { majorityOf } from '../../../failover/voting/vote-count.js';
 import { slotRanges } from '../cluster/cluster-formation.js';
 import { clusterInfo, clusterProblem, memberOf, viewOf } from '../cluster/cluster-readiness.js';
 import type { ClusterTopology } from '../cluster/cluster-topology.js';

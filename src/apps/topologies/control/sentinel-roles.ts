@@ -1,7 +1,7 @@
 /** The roles in a topology with sentinels. The master is the server that most running sentinels name. */
 import { elementsOf, fieldsOf, type Reply } from '../../../client/reply.js';
 import { maxOf } from '../../../base/platform/arrays.js';
-import { majorityOf } from '../../../failover/vote-count.js';
+import { majorityOf } from '../../../failover/voting/vote-count.js';
 import { acknowledgingProblem, membershipProblem } from '../durability.js';
 import { LabError } from '../errors.js';
 import type { Member } from '../member.js';

@@ -7,7 +7,7 @@ import { ServeError } from '../../../member/model/errors.js';
 import { serverName, shortName, type MemberName } from '../../../member/model/member-list.js';
 import { serverIn, type Report } from '../../../member/model/status-report.js';
 import { PEER_ROUND_MS } from '../../../member/timeouts.js';
-import { majorityOf } from '../../../failover/vote-count.js';
+import { majorityOf } from '../../../failover/voting/vote-count.js';
 import { formatSlots } from '../../../cluster/view/slot-ranges.js';
 import type { OutputPrinter } from '../output-printer.js';
 import type { MemberClient } from '../serve/member-client.js';

@@ -1,7 +1,7 @@
 /** Plans the slot moves that give each remaining shard an equal share, and checks that the data fit. Pure. */
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { EQUAL_LIMIT_SHARE } from '../../../member/decisions/memory-capacity.js';
-import { derivedBacklogBytes } from '../../../replication/backlog-size.js';
+import { derivedBacklogBytes } from '../../../replication/stream/backlog-size.js';
 
 /** The maximum number of slots per batch. A failover repeats the batch in transit, and both shards hold its keys meanwhile. */
 const BATCH_SLOTS = 1024;

@@ -8,7 +8,7 @@ import { bytesFromText } from '../../../base/resp/ascii.js';
 import { ServeError } from '../../../member/model/errors.js';
 import type { MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/status-report.js';
-import { majorityOf } from '../../../failover/vote-count.js';
+import { majorityOf } from '../../../failover/voting/vote-count.js';
 import type { OutputPrinter } from '../output-printer.js';
 import type { MemberClient } from './member-client.js';
 import { untilReport } from './admin-commands.js';

@@ -6,7 +6,7 @@
  * was in flight when another master was lost, has broken an invariant, or is a script that takes much memory. With `watchdog-period` a file
  * names the command, too.
  */
-import { HEARTBEAT_FILE, STALL_FILE } from '../../../failover/stalled-command-file.js';
+import { HEARTBEAT_FILE, STALL_FILE } from '../../../failover/detection/stalled-command-file.js';
 import type { Watchdog } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Request } from '../../../base/resp/request.js';

@@ -14,7 +14,7 @@
  * An applicant has no say in the list. Rule 5 needs a desired membership that is no shorter than the list and names only voters. Under rule
  * 3 the listed members must also respond, unless the dropped one is absent; the record keeps its id, so that it does not apply again.
  */
-import { majorityOf } from '../../vote-count.js';
+import { majorityOf } from '../../voting/vote-count.js';
 import type { MemberDeclaration, DesiredMembers } from '../member-declaration.js';
 import { hasMember, type GroupMember, type GroupRecord, type VoterList } from '../membership-record.js';
 import type { MembershipFacts, Voters } from '../membership-change.js';

@@ -3,7 +3,7 @@
  * that is silent for that time, whose machine is silent, or whose port refuses connections, and all of them follow the leader with the
  * greatest term.
  */
-import { nextProbeMs } from '../../early-failure-detection.js';
+import { nextProbeMs } from '../../detection/early-failure-detection.js';
 import { isSameAddress } from '../addresses.js';
 import type { ElectionLoss } from '../candidacy.js';
 import { follow } from '../master-acceptance-rules.js';

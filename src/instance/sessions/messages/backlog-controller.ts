@@ -9,7 +9,7 @@
  * The record `message backlog <id> <former id> <position>` gives the replicas the master's position, and `message backlog` alone ends the
  * backlog.
  */
-import type { Backlog } from '../../../replication/backlog.js';
+import type { Backlog } from '../../../replication/stream/backlog.js';
 import { MESSAGE_BACKLOG_RECORD } from '../../../replication/replconf-records.js';
 import type { Replication } from '../../../replication/replication.js';
 import { CommandWriter } from '../../../base/resp/command-writer.js';

@@ -4,7 +4,7 @@
  *
  * Each master adds its messages under its own id. So an id together with a position never refers to the messages of two histories.
  */
-import { Backlog } from '../../../replication/backlog.js';
+import { Backlog } from '../../../replication/stream/backlog.js';
 import { MESSAGE_RECORD_PREFIX } from '../../../replication/replconf-records.js';
 import { toOffset } from '../../../replication/ids-and-offsets.js';
 import { allocateBytes } from '../../../base/resp/buffer-operations.js';

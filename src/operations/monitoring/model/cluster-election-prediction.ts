@@ -7,7 +7,7 @@ import {
   refusalOf,
   type ReplicaFacts,
 } from '../../../failover/replica-ranking.js';
-import { majorityOf } from '../../../failover/vote-count.js';
+import { majorityOf } from '../../../failover/voting/vote-count.js';
 import {
   fileCheck,
   fileProblem,

@@ -4,7 +4,7 @@ import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { listed } from '../../../base/text/format.js';
 import { formatAddress } from '../../../client/address.js';
 import { rangesOf, rangeText, type NodeView } from '../../../client/cluster-nodes.js';
-import { majorityOf } from '../../../failover/vote-count.js';
+import { majorityOf } from '../../../failover/voting/vote-count.js';
 import {
   isResponding,
   type ClusterView,

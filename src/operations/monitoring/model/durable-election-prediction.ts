@@ -1,7 +1,7 @@
 /** Predicts the election among durable servers that need no sentinel. While they have no master, it repeats their own refusals. Pure. */
 import { numberIn } from '../../../client/printable-text.js';
 import { rankReplicas, type ReplicaFacts } from '../../../failover/replica-ranking.js';
-import { majorityOf } from '../../../failover/vote-count.js';
+import { majorityOf } from '../../../failover/voting/vote-count.js';
 import { fileProblem, missingConsent, refusedIn, type Election } from './election-outcome.js';
 import { nameIn, type Candidate, type Group, type Peer } from './topology.js';
 

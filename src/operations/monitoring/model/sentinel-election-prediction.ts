@@ -3,7 +3,7 @@ import { isLocalMachineHost } from '../../../base/platform/ip-address.js';
 import { addressIn, numberIn, type Fields } from '../../../client/printable-text.js';
 import { PASSED, type CheckResult } from '../../../failover/failover-checks.js';
 import { rankReplicas, type Ranking, type ReplicaFacts } from '../../../failover/replica-ranking.js';
-import { majorityOf } from '../../../failover/vote-count.js';
+import { majorityOf } from '../../../failover/voting/vote-count.js';
 import type { SentinelView } from '../reading/instance-responses.js';
 import { holdAt } from './data-loss-guard-status.js';
 import {

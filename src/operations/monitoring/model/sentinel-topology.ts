@@ -1,7 +1,7 @@
 /** Joins the views of all sentinels and the responses of their servers. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
 import { addressIn, listedReplicas, numberIn, type Fields } from '../../../client/printable-text.js';
-import { majorityOf } from '../../../failover/vote-count.js';
+import { majorityOf } from '../../../failover/voting/vote-count.js';
 import {
   isResponding,
   type InstanceResponse,

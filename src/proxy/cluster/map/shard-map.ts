@@ -23,7 +23,7 @@ import { SlotMap, slotsText, type SlotOwner } from '../../../client/slot-map.js'
 import { isError } from '../../../base/platform/is-error.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
-import { majorityOf } from '../../../failover/vote-count.js';
+import { majorityOf } from '../../../failover/voting/vote-count.js';
 import type { ProxyContext } from '../../context.js';
 import { DORMANT_POLL_MS, IDLE_POLL_MS } from '../../servers/monitored-server.js';
 import type { SlotReports } from './slot-reports.js';

@@ -15,11 +15,11 @@ import { decideVote, type VoteRequest } from '../../../../src/cluster/rules/voti
 import { ClusterView, VOTE_SUBJECT } from '../../../../src/cluster/view/cluster-view.js';
 import { KnownNode } from '../../../../src/cluster/view/node.js';
 import { SlotSet, type Slot } from '../../../../src/cluster/view/slots.js';
-import type { CandidateFacts } from '../../../../src/failover/cluster-candidacy.js';
+import type { CandidateFacts } from '../../../../src/failover/cluster/cluster-candidacy.js';
 import { toEpoch } from '../../../../src/failover/epoch.js';
 import { toNodeId } from '../../../../src/failover/node-ids.js';
-import { StandardClusterCandidacy } from '../../../../src/failover/standard-cluster-candidacy.js';
-import { majorityOf } from '../../../../src/failover/vote-count.js';
+import { StandardClusterCandidacy } from '../../../../src/failover/cluster/standard-cluster-candidacy.js';
+import { majorityOf } from '../../../../src/failover/voting/vote-count.js';
 
 function node(name: string, epoch = 0): KnownNode {
   const id = toNodeId(name.padEnd(40, '0'));

@@ -1,7 +1,7 @@
 /** The edits between a section of the log and the stream. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Backlog } from '../../../../src/replication/backlog.js';
+import { Backlog } from '../../../../src/replication/stream/backlog.js';
 import { applyEdits, EditWriter } from '../../../../src/replication/disk-backlog/aof-to-replication-edits.js';
 import { START, toOffset } from '../../../../src/replication/ids-and-offsets.js';
 import { encodeCommands } from '../../../../src/base/resp/command-writer.js';

@@ -1,7 +1,10 @@
 /** `sentinel down-when-refused` in virtual time. The timeout is so long that every failover here is an early one. */
 import { describe, expect, it } from 'vitest';
 import { ReplyError } from '../../../../src/client/reply.js';
-import { CHAIN_LENGTH, LINK_REPORT_TIMEOUT_MS } from '../../../../src/failover/early-failure-detection.js';
+import {
+  CHAIN_LENGTH,
+  LINK_REPORT_TIMEOUT_MS,
+} from '../../../../src/failover/detection/early-failure-detection.js';
 import { MASTER_NAME, SentinelWorld } from '../../../support/sentinel-world.js';
 
 const DOWN_AFTER_MS = 30_000;

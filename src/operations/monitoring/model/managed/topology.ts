@@ -15,7 +15,7 @@ import {
   splitAddress,
 } from '../../../../client/printable-text.js';
 import type { Check } from '../../../../failover/failover-checks.js';
-import { majorityOf } from '../../../../failover/vote-count.js';
+import { majorityOf } from '../../../../failover/voting/vote-count.js';
 import { MASTER_NAME } from '../../../../member/components/configuration.js';
 import { addressOf } from '../../../../member/model/member-list.js';
 import { shardName } from '../../../../member/model/shard-layout.js';

@@ -1,6 +1,6 @@
 /** Rules about the cluster bus, `nodes.conf`, and the views of the nodes. */
 import { enumerated } from '../../../../base/text/format.js';
-import { majorityOf } from '../../../../failover/vote-count.js';
+import { majorityOf } from '../../../../failover/voting/vote-count.js';
 import { advice } from '../advice/step.js';
 import { busLink } from '../facts/links.js';
 import { fact } from '../facts/observed-fact.js';

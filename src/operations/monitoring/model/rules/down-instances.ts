@@ -1,7 +1,7 @@
 /** The rule about instances and members that are down. Those that have failed together, and in the same way, are one cause. */
 import { enumerated } from '../../../../base/text/format.js';
 import { splitAddress } from '../../../../client/printable-text.js';
-import { majorityOf } from '../../../../failover/vote-count.js';
+import { majorityOf } from '../../../../failover/voting/vote-count.js';
 import type { MemberName } from '../../../../member/model/member-list.js';
 import type { MemberCondition } from '../../../../member/model/status-conditions.js';
 import type { Problem } from '../../reading/instance-responses.js';

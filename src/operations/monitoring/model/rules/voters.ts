@@ -2,7 +2,7 @@
 import { maxOf } from '../../../../base/platform/arrays.js';
 import { counted, enumerated, joinedSentences } from '../../../../base/text/format.js';
 import { numberIn, splitAddress } from '../../../../client/printable-text.js';
-import { majorityOf } from '../../../../failover/vote-count.js';
+import { majorityOf } from '../../../../failover/voting/vote-count.js';
 import { advice, withSentence, type Step } from '../advice/step.js';
 import { whyNodeIsAbsent } from '../cluster-election-prediction.js';
 import { fileCheck } from '../election-outcome.js';

@@ -12,8 +12,8 @@ import {
   RegionAllocator,
   MIN_REGION_BYTES,
 } from '../../../../../src/data/keyspace/store/region-allocator.js';
-import { Backlog } from '../../../../../src/replication/backlog.js';
-import { BacklogBlockPool } from '../../../../../src/replication/backlog-block-pool.js';
+import { Backlog } from '../../../../../src/replication/stream/backlog.js';
+import { BacklogBlockPool } from '../../../../../src/replication/stream/backlog-block-pool.js';
 import { START } from '../../../../../src/replication/ids-and-offsets.js';
 
 const MIB = 1024 * 1024;

@@ -1,7 +1,7 @@
 /** Rules about who is in a group: member lists that differ or are too short, and replicas that belong to no member. */
 import { counted, enumerated } from '../../../../../base/text/format.js';
 import { addressIn } from '../../../../../client/printable-text.js';
-import { majorityOf } from '../../../../../failover/vote-count.js';
+import { majorityOf } from '../../../../../failover/voting/vote-count.js';
 import { describeList, type MemberList, type MemberName } from '../../../../../member/model/member-list.js';
 import { hostsIn } from '../../../../../member/model/shard-layout.js';
 import { hasData, type Report } from '../../../../../member/model/status-report.js';

@@ -1,6 +1,6 @@
 /** Rules about the machines and zones of the members, and the prediction of the loss of a zone. */
 import { enumerated, listed } from '../../../../../base/text/format.js';
-import { majorityOf } from '../../../../../failover/vote-count.js';
+import { majorityOf } from '../../../../../failover/voting/vote-count.js';
 import type { ShardView } from '../../../../../member/decisions/shard-view.js';
 import { SHARD_SIZE, type MemberName } from '../../../../../member/model/member-list.js';
 import { shardName } from '../../../../../member/model/shard-layout.js';
