@@ -155,7 +155,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     command.deadline = this.deadline(timeoutMs, onTimeout);
   }
 
-  /** @internal Closes the connection with a `TIMEOUT` error, unless the timer is cancelled before. */
+  /** @internal Closes the connection with a `TIMEOUT` error, unless the timer is canceled before. */
   closeAfter(limitMs: number, text: string): Timer {
     return this.deadline(limitMs, () => this.close(new ClientError('TIMEOUT', text)));
   }

@@ -129,7 +129,7 @@ export class OperatorActions implements ClusterActions {
 
   replicate(master: KnownNode): void {
     this.dependencies.role.follow(master);
-    this.dependencies.role.synchroniseAgain();
+    this.dependencies.role.synchronizeAgain();
     this.saveBeforeSending();
     // The other nodes must know the new shard to send this node its messages.
     this.dependencies.messenger.broadcastPong();

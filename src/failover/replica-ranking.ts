@@ -30,7 +30,7 @@ export interface ReplicaFacts {
   /** `replica-priority`: lower is better, 0 means never. */
   readonly priority: number;
   /** The replica reports that it has never had its master's dataset, and reports priority 0 for that reason. */
-  readonly isUnsynchronised?: boolean;
+  readonly isUnsynchronized?: boolean;
   /** Why the replica's data make it ineligible; null if they do not. */
   readonly historyProblem?: string | null;
   readonly isInPreferredZone: boolean;
@@ -75,7 +75,7 @@ export type ReplicaRefusal =
   | { readonly kind: 'priority-zero' }
   | { readonly kind: 'stale-info'; readonly ageMs: number | null; readonly limitMs: number }
   | { readonly kind: 'master-link-down'; readonly forMs: number; readonly limitMs: number }
-  /** The replica has not synchronised since its process started. */
+  /** The replica has not synchronized since its process started. */
   | { readonly kind: 'never-synchronised' }
   /** The replica is far behind, or its data are not the group's. */
   | { readonly kind: 'history'; readonly reason: string }
@@ -146,7 +146,7 @@ export function refusalOf(replica: ReplicaFacts, limits: EligibilityLimits): Rep
   if (replica.silentMs > limits.maxSilentMs) {
     return { kind: 'silent', forMs: replica.silentMs, limitMs: limits.maxSilentMs };
   }
-  if (replica.isUnsynchronised === true) return { kind: 'never-synchronised' };
+  if (replica.isUnsynchronized === true) return { kind: 'never-synchronised' };
   if (replica.priority === 0) return { kind: 'priority-zero' };
   if (replica.infoAgeMs === null || replica.infoAgeMs > limits.maxInfoAgeMs) {
     return { kind: 'stale-info', ageMs: replica.infoAgeMs, limitMs: limits.maxInfoAgeMs };
@@ -234,7 +234,7 @@ export function describeRefusal(refusal: ReplicaRefusal): string {
     case 'master-link-down':
       return `link down ${seconds(refusal.forMs)} s of ${seconds(refusal.limitMs)} s allowed`;
     case 'never-synchronised':
-      return 'never synchronised with its master since its start';
+      return 'never synchronized with its master since its start';
     case 'history':
       return refusal.reason;
     case 'without-data':

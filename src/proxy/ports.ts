@@ -17,7 +17,7 @@ export interface Port {
 }
 
 export class Ports {
-  /** Null while the ports are closed. Each opening has its own array, so a late listener of an earlier one is recognised. */
+  /** Null while the ports are closed. Each opening has its own array, so a late listener of an earlier one is recognized. */
   private listeners: Listener[] | null = null;
 
   constructor(

@@ -14,7 +14,7 @@ export function replicationDebugSubcommands({ history }: Replication): [string, 
       },
     ],
     [
-      // Changes the replication id, so that replicas need a full resynchronisation.
+      // Changes the replication id, so that replicas need a full resynchronization.
       'change-repl-id',
       (client) => {
         client.server.log.notice('Changing replication IDs after receiving change-repl-id');

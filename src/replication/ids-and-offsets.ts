@@ -63,7 +63,7 @@ export interface Identity {
 /** Each promotion and each start of a master adds one earlier history. */
 const MAX_EARLIER_HISTORIES = 64;
 
-/** A history without a previous one: at start, when the first backlog is created, after a full resynchronisation. */
+/** A history without a previous one: at start, when the first backlog is created, after a full resynchronization. */
 export function newHistory(replid: ReplicationId, earlier: readonly PreviousHistory[] = []): Identity {
   return { replid, previous: null, earlier };
 }

@@ -1,5 +1,5 @@
 /**
- * A full resynchronisation in which the replication stream is interleaved with the snapshot, so that the master need not buffer the writes
+ * A full resynchronization in which the replication stream is interleaved with the snapshot, so that the master need not buffer the writes
  * of that time. Only Vedette servers support it. Pure: no network, no files.
  *
  * The replica announces a capability, and the master adds the same word to `+FULLRESYNC`. Frames follow, each with one byte for its channel

@@ -145,9 +145,9 @@ export class Replication {
       clusterNode: () => this.ports.cluster,
       onChange: dependencies.onRoleChange ?? (() => undefined),
       onDatasetEvent: (event) => {
-        if (event === 'synchronised') {
-          this.guard.onSynchronised();
-          this.group.onSynchronised();
+        if (event === 'synchronized') {
+          this.guard.onSynchronized();
+          this.group.onSynchronized();
         }
         if (event === 'reloaded') this.guard.dataset.onReloaded();
         for (const listener of this.datasetListeners) listener(event);
@@ -289,7 +289,7 @@ export class Replication {
     this.turnEnd.signalProgress();
   }
 
-  /** Frees the backlog. The stream is then not kept until the next full resynchronisation. */
+  /** Frees the backlog. The stream is then not kept until the next full resynchronization. */
   endBacklog(): void {
     this.history.endBacklog();
     this.serverRole.effects.updateSink();

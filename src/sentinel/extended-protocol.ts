@@ -1,6 +1,6 @@
 /**
  * Vedette's extension of Redis Sentinel's protocol: candidates announce themselves, and report when they give up.
- * Vedette sentinels recognise each other by a field of INFO that stock sentinels do not have.
+ * Vedette sentinels recognize each other by a field of INFO that stock sentinels do not have.
  *
  * The extension makes elections faster. Safety does not depend on it: with a stock sentinel in the group, all follow Redis
  * Sentinel's rules and waits.

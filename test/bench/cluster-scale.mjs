@@ -29,7 +29,7 @@ const options = readOptions({
   'node-timeout': 15_000,
 });
 const nodeTimeoutMs = options['node-timeout'];
-/** After this time replicas have synchronised, and gossip about new nodes has ended. */
+/** After this time replicas have synchronized, and gossip about new nodes has ended. */
 const REST_MS = 10_000;
 /** An idle node writes only to the cluster bus and to its log. */
 const COUNTERS = {

@@ -106,7 +106,7 @@ const PARTS = {
           await replica.call('SET', 'own', String(round));
         }
         const [peak, idle] = [bytesOf(replica, 'VmHWM'), idleBytes].map((bytes) => Math.round(bytes / MB));
-        console.log(`replica: peak of ${peak} MB in four full synchronisations; ${idle} MB idle`);
+        console.log(`replica: peak of ${peak} MB in four full synchronizations; ${idle} MB idle`);
       });
     }),
 };

@@ -1,7 +1,7 @@
 /**
  * Measures how long a server needs to get its data back, beside a stock server that has got the same commands: a save, a full
- * synchronisation, and a start from the snapshot and from the log. The start of an empty server is subtracted. During the save
- * and the synchronisation a client writes one key after the other, and notes how long it waits. Needs twice the memory of a
+ * synchronization, and a start from the snapshot and from the log. The start of an empty server is subtracted. During the save
+ * and the synchronization a client writes one key after the other, and notes how long it waits. Needs twice the memory of a
  * dataset.
  *
  *   npm run bench -- recovery [--data strings,documents,collections] [--scale 1] [--ours vedette] [--stock valkey-server]
@@ -111,7 +111,7 @@ async function measure(pool, engine, [rounds, commandsOf]) {
     await until(async () => (await master.info('rdb_bgsave_in_progress', 'persistence')) === '0');
   });
   const replica = await pool.start(engine, SETTINGS);
-  steps['full synchronisation'] = await whileServing([master, replica], async () => {
+  steps['full synchronization'] = await whileServing([master, replica], async () => {
     await replica.call('REPLICAOF', '127.0.0.1', String(master.address.port));
     await until(async () => (await replica.info('master_link_status', 'replication')) === 'up');
   });

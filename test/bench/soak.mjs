@@ -45,7 +45,7 @@ async function check(reply, expected, write) {
   }
 }
 
-/** Two pipelines in which no two neighbours have the same reply. */
+/** Two pipelines in which no two neighbors have the same reply. */
 async function writeAndRead(redis, sizeBytes) {
   const newKey = () => `${counts.writes++}:key`;
   const text = { key: newKey(), sizeBytes };

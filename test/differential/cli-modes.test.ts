@@ -115,7 +115,7 @@ describe('measurements', () => {
     const flags = withPort(['--latency-dist', '-i', '0.03']);
     const stock = await runStock(flags, { until: /\?\x1b\[0m\n/ });
     const ours = await runOurs(flags, { until: /-\n[^-]*\n(?![^]*-\n)/ });
-    // The legend has one more line with colours, which a pipe does not get.
+    // The legend has one more line with colors, which a pipe does not get.
     const legend = stock.output.split('\n').slice(0, 6);
     expect(legend[5]).toContain('16,30,60');
     expect(ours.output.split('\n').slice(0, 6)).toEqual(legend);

@@ -423,7 +423,7 @@ describe('in a terminal', { timeout: 180_000 }, () => {
     });
   });
 
-  // redis-cli 7.0 accepts no other commands after a subscription. The expected behaviour is that of 7.2.
+  // redis-cli 7.0 accepts no other commands after a subscription. The expected behavior is that of 7.2.
   test('messages of subscriptions are shown, and any key returns to the prompt', async () => {
     const waiting = /Reading messages\.\.\. \(press Ctrl-C to quit or any key to type command\)$/;
     const session: Session = async (person) => {

@@ -47,8 +47,8 @@ describe('the same output and status', () => {
     await compare(['check', address, '--cluster-search-multiple-owners']);
   });
 
-  test('colours are the same', async () => {
-    // redis-cli also writes colours into a pipe.
+  test('colors are the same', async () => {
+    // redis-cli also writes colors into a pipe.
     const onTerminal = { environment: { TERM: 'xterm-256color' }, isHumanReadable: true };
     const { output } = await compare(['check', address], onTerminal);
     expect(output).toContain('\x1b[32;1m[OK]');
@@ -59,7 +59,7 @@ describe('the same output and status', () => {
     [{ environment: { TERM: 'xterm' } }],
     [{ environment: { TERM: 'xterm', NO_COLOR: '1' }, isHumanReadable: true }],
     [{ environment: { TERM: 'dumb' }, isHumanReadable: true }],
-  ])('the output has no colours: %j', async (run) => {
+  ])('the output has no colors: %j', async (run) => {
     const { output } = await runVedetteCli(['--cluster', 'check', address], run);
     expect(output).toContain('[OK]');
     expect(output).not.toContain('\x1b');

@@ -95,7 +95,7 @@ describe.each(CURRENT_ORACLES)('a cluster with %s', (oracle) => {
     await until(hasKeys, replica);
     expect(await send(replica, 'DBSIZE')).toBe(0);
 
-    // The snapshot of a full resynchronisation names the import too.
+    // The snapshot of a full resynchronization names the import too.
     await sendAll(target, 'DEBUG CHANGE-REPL-ID', 'CLIENT KILL TYPE replica');
     await until(async () => (await syncCounts(target)).full === 2, target);
     await until(async () => (await replica.info('master_link_status', 'replication')) === 'up', replica);

@@ -174,7 +174,7 @@ describe.each(CURRENT_ORACLES)('this server and %s', (oracle) => {
   });
 });
 
-test('a replica of Redis 7.0 follows the new writes that have an older form, without another synchronisation', async () => {
+test('a replica of Redis 7.0 follows the new writes that have an older form, without another synchronization', async () => {
   const [master, replica] = [await start('vedette'), await start('redis')];
   await follow(replica, master);
   await sendAll(

@@ -1,4 +1,4 @@
-/** Topologies inside this process, with real clients: the behaviour that docs/reference/library.md describes. */
+/** Topologies inside this process, with real clients: the behavior that docs/reference/library.md describes. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

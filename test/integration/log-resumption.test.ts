@@ -1,4 +1,4 @@
-/** Real processes that start from their append-only logs and go on from there, without a full resynchronisation. */
+/** Real processes that start from their append-only logs and go on from there, without a full resynchronization. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -59,7 +59,7 @@ class Load {
   }
 }
 
-/** A full resynchronisation begins a new log, which a restart does not load before its base is on disk. */
+/** A full resynchronization begins a new log, which a restart does not load before its base is on disk. */
 async function followWithLog(replica: Member, master: Member): Promise<void> {
   await follow(replica, master);
   await until(async () => {

@@ -56,7 +56,7 @@ test('the package contains the samples and guides, but no code that V8 compiled'
 
 const packedText = (name: string): string => readFileSync(join(installed.directory, name), 'utf8');
 
-test('an installation is small, and has the licences of the bundled libraries', () => {
+test('an installation is small, and has the licenses of the bundled libraries', () => {
   const { dependencies } = JSON.parse(packedText('package.json')) as { dependencies: object };
   expect(Object.keys(dependencies)).toEqual(['commander', 'eventemitter3', 'pino', 'redis-parser']);
   const { packages } = JSON.parse(readFileSync(join(MODULES, '../package-lock.json'), 'utf8')) as {

@@ -188,7 +188,7 @@ test('a replica that has stopped at a command goes on in both ways', async () =>
   try {
     const client = replica.connectRedis();
     await vi.waitUntil(async () => (await client.info('replication')).includes('link_status:up'), PATIENCE);
-    for (const procedure of ['synchronise again', 'skip']) {
+    for (const procedure of ['synchronize again', 'skip']) {
       await site.client.call('DEBUG', 'REPLICATE', 'NEWER', 'command');
       await vi.waitUntil(async () => (await client.info('replication')).includes('command-failed'), PATIENCE);
       await site.client.set(procedure, 'done');
@@ -213,6 +213,6 @@ test('the pages have no procedure that is not run above', () => {
     'repair',
     'skip',
     'switch on',
-    'synchronise again',
+    'synchronize again',
   ]);
 });

@@ -73,7 +73,7 @@ describe.each(pairings)(
     );
 
     it.each(transfers)(
-      'have the same dataset after a full resynchronisation and writes (diskless $diskless, load $load)',
+      'have the same dataset after a full resynchronization and writes (diskless $diskless, load $load)',
       async ({ diskless, load }) => {
         const master = await servers.start(masterEngine, [`repl-diskless-sync ${diskless}`]);
         const replica = await servers.start(replicaEngine, [`repl-diskless-load ${load}`]);
@@ -134,7 +134,7 @@ describe.each(pairings)(
       expect(await digest(master)).toBe(await digest(replica));
     });
 
-    it('synchronise when the replica has the right user and password', async () => {
+    it('synchronize when the replica has the right user and password', async () => {
       const master = await servers.start(masterEngine, ['user sync on >secret ~* &* +psync +replconf +ping']);
       const replica = await servers.start(replicaEngine, ['masteruser sync', 'masterauth wrong']);
       await master.call('SET', 'k', 'v');

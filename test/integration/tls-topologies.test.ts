@@ -21,7 +21,7 @@ const run = promisify(execFile);
 const LIMIT_MS = 120_000;
 /**
  * A master that is only slow must not be replaced, because a plain group can lose writes then. So the timeouts are long, and the
- * killed master is recognised by its closed port.
+ * killed master is recognized by its closed port.
  */
 const TIMEOUTS = {
   sentinel: { fast: true, downAfterMs: 30_000, failoverTimeoutMs: 10_000 },

@@ -105,7 +105,7 @@ export const PARTS = {
   ),
   // Real proxies with links that break at random bytes, blocked readers, many clients, and stock servers.
   proxies: within('integration/proxy', 'blocked-readers random-commands shared-link stock-writers two-names'),
-  // `vedette status` names each mistake of a catalogue, with real processes of Redis 8.8 and of Vedette, and the dashboard and
+  // `vedette status` names each mistake of a catalog, with real processes of Redis 8.8 and of Vedette, and the dashboard and
   // the alerts each fault.
   mistakes: within(
     'integration',

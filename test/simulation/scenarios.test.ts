@@ -89,7 +89,7 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
   'two masters of a cluster fail together': (coverage) => expect(coverage.get('elections won')).toBe(2),
   'failovers are ordered on both sides of a partition': (coverage) =>
     expect(coverage.get('manual failovers')).toBe(2),
-  'a new master fails before the other replica has synchronised with it': (coverage) =>
+  'a new master fails before the other replica has synchronized with it': (coverage) =>
     expect(coverage.get('elections won')).toBe(2),
   'a replica still has the data of another shard': (coverage) =>
     expect(coverage.get('elections won')).toBe(1),

@@ -103,10 +103,10 @@ export class Batch<RunKind extends string> {
       }
     }
     this.save();
-    this.summarise(kind, sum, progress);
+    this.summarize(kind, sum, progress);
   }
 
-  private summarise(kind: RunKind, sum: CoverageSum, { failed, virtualMs, tookMs }: Progress): void {
+  private summarize(kind: RunKind, sum: CoverageSum, { failed, virtualMs, tookMs }: Progress): void {
     const speed = tookMs === 0 ? 0 : virtualMs / tookMs;
     this.print(
       `\n${kind}: ${sum.runs} runs, ${failed.length} failed${failed.length > 0 ? ` (seeds ${failed.join(', ')})` : ''}; ` +

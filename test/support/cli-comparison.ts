@@ -6,7 +6,7 @@ import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { ScriptedTerminal, TerminalStopped } from './scripted-terminal.js';
 
 const platform = createNodePlatform();
-/** Disables colours and hints for both programs. */
+/** Disables colors and hints for both programs. */
 const TERM = 'dumb';
 const processes = Object.create(platform.processes, {
   environment: { value: { ...process.env, TERM } },

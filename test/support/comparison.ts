@@ -11,7 +11,7 @@ import {
 } from '../../src/apps/vedette/compare/results.js';
 import { runVedette } from '../../src/apps/vedette/program.js';
 import { VirtualWorld } from '../../src/base/platform/virtual/index.js';
-import { analyse } from '../../src/apps/vedette/compare/verdict/trial-analysis.js';
+import { analyze } from '../../src/apps/vedette/compare/verdict/trial-analysis.js';
 import { budgetOf } from '../../src/apps/vedette/compare/expected-outage.js';
 import type { Durability, ElectionDelay, Fault, Mode } from '../../src/apps/vedette/compare/settings.js';
 import { ScriptedTerminal } from './scripted-terminal.js';
@@ -154,7 +154,7 @@ export function resultsOf(
 export function exampleResults(): CompareResults {
   return resultsOf(
     (['sentinel', 'cluster'] as const).map((mode) =>
-      columnOf(mode, [analyse(observationOf(mode)), analyse(observationOf(mode, { lostWrites: [5, 6, 7] }))]),
+      columnOf(mode, [analyze(observationOf(mode)), analyze(observationOf(mode, { lostWrites: [5, 6, 7] }))]),
     ),
   );
 }

@@ -24,7 +24,7 @@ const FACTS: ServerFacts = {
   term: undefined,
   acknowledgedOffset: 0,
   isMasterRefusing: false,
-  isSynchronising: false,
+  isSynchronizing: false,
   masterSilentMs: Infinity,
   electionTimeoutMs: 0,
   leaseMs: 50,

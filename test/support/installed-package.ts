@@ -19,7 +19,7 @@ export interface Outcome {
 }
 
 const RUN_LIMIT_MS = 150_000;
-/** A short program can hang at its end while a thread of V8 still optimises code (https://github.com/nodejs/node/issues/54918). */
+/** A short program can hang at its end while a thread of V8 still optimizes code (https://github.com/nodejs/node/issues/54918). */
 export const CLEAN_EXIT_FLAGS = ['--no-concurrent-recompilation'];
 
 export class InstalledPackage {

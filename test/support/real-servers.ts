@@ -49,7 +49,7 @@ export function digest(server: Member): Promise<Reply> {
   return server.call('DEBUG', 'DIGEST');
 }
 
-/** The numbers of full and of accepted partial resynchronisations. */
+/** The numbers of full and of accepted partial resynchronizations. */
 export async function syncCounts(server: Member): Promise<{ full: number; partial: number }> {
   return {
     full: Number(await server.info('sync_full', 'stats')),

@@ -127,7 +127,7 @@ export class Screen {
       case 'K':
         this.cells(this.row).length = Math.min(this.cells(this.row).length, this.column);
         return;
-      // Colours and modes such as bracketed paste have no visible effect.
+      // Colors and modes such as bracketed paste have no visible effect.
       case 'm':
       case 'h':
       case 'l':

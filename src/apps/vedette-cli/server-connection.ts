@@ -1,4 +1,4 @@
-/** Opens and initialises a connection with the settings of the command line. */
+/** Opens and initializes a connection with the settings of the command line. */
 import type { Credentials } from '../../client/credentials.js';
 import type { Address } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';

@@ -1,5 +1,5 @@
 /**
- * Writes vedette-cli's own text, with or without escape codes for colours and the cursor. Replies of the server are
+ * Writes vedette-cli's own text, with or without escape codes for colors and the cursor. Replies of the server are
  * written unchanged instead.
  */
 import type { Platform } from '../../base/platform/platform.js';

@@ -48,8 +48,8 @@ Modes, instead of a command:
   --bigkeys, --memkeys the largest keys by elements, by memory (--memkeys-samples <n>); --pattern, --count
   --hotkeys            the most used keys, with maxmemory-policy *lfu; --pattern, --count
   --stat               a line of statistics every second (-i)
-  --latency            measure PING; --latency-history: a new line every 15 seconds (-i); --latency-dist: in colours
-                       (--mono: greys)
+  --latency            measure PING; --latency-history: a new line every 15 seconds (-i); --latency-dist: in colors
+                       (--mono: grays)
   --intrinsic-latency <seconds>  measure this machine's intrinsic latency
   --lru-test <keys>    simulate a cache where 20 percent of the keys get 80 percent of the requests
   --pipe               send RESP from standard input; --pipe-timeout <seconds> (30; 0: no timeout)

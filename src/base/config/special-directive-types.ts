@@ -272,8 +272,8 @@ export const SHUTDOWN_OPTIONS: readonly ShutdownOption[] = [
 export function shutdownOptions(): Directive<readonly ShutdownOption[]> {
   const parse = (args: readonly string[]): Parsed<readonly ShutdownOption[]> => {
     const known = ['default', ...SHUTDOWN_OPTIONS];
-    const recognised = args.every((word) => known.some((option) => isWord(word, option)));
-    if (args.length === 0 || !recognised) return notOneOf(known);
+    const recognized = args.every((word) => known.some((option) => isWord(word, option)));
+    if (args.length === 0 || !recognized) return notOneOf(known);
     const chosen = SHUTDOWN_OPTIONS.filter((option) => args.some((word) => isWord(word, option)));
     if (chosen.includes('save') && chosen.includes('nosave')) {
       return refused("shutdown options SAVE and NOSAVE can't be used simultaneously");

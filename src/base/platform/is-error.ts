@@ -1,4 +1,4 @@
-/** Recognises errors. */
+/** Recognizes errors. */
 import { types } from 'node:util';
 
 /**

@@ -34,7 +34,7 @@ export type TurnEnd = (isEarly?: boolean) => void;
 export interface Timers {
   /** Calls back once after at least `delayMs`. */
   after(delayMs: number, callback: () => void): Timer;
-  /** Calls back every `intervalMs` (at least 1) until cancelled. Missed calls are not repeated. */
+  /** Calls back every `intervalMs` (at least 1) until canceled. Missed calls are not repeated. */
   every(intervalMs: number, callback: () => void): Timer;
   /**
    * Calls back once at the end of this turn of the event loop, when the events that are ready have been handled. A server writes its output

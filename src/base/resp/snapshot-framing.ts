@@ -11,7 +11,7 @@ const MARK_START = '$EOF:';
 /** The peer is not a Redis server if the header is longer than this. */
 const HEADER_LIMIT_BYTES = 1024;
 
-/** How the end of the payload is recognised: by its length, or by the mark after it. */
+/** How the end of the payload is recognized: by its length, or by the mark after it. */
 export type PayloadFrame =
   { readonly kind: 'length'; readonly bytes: number } | { readonly kind: 'mark'; readonly mark: string };
 

@@ -3,7 +3,7 @@
  * of that shard or from a former one. Elections depend on this. A node reports its data with the offset in the header
  * of each message.
  *
- * A replica keeps the dataset and the offset of its former master until it has synchronised with the new one. That
+ * A replica keeps the dataset and the offset of its former master until it has synchronized with the new one. That
  * offset is comparable only within the same shard, and there only up to the point at which the new master took over.
  * A replica without data of its shard sends offset 0, because nodes running Redis rank replicas by that number alone.
  */
@@ -18,8 +18,8 @@ import { replicationPortOf } from '../view/ports.js';
 const MIN_OFFSET = 1;
 
 export class DatasetLineage {
-  /** This node has completed a synchronisation with its current master at some time. */
-  private synchronised = false;
+  /** This node has completed a synchronization with its current master at some time. */
+  private synchronized = false;
   /** The dataset was deleted for a snapshot that did not arrive completely. */
   private isIncomplete = false;
   /** The offset up to which the current master had the same data as this node when it took over. */
@@ -35,8 +35,8 @@ export class DatasetLineage {
     replication.datasetListeners.push((event) => this.handle(event));
   }
 
-  get isSynchronised(): boolean {
-    return this.synchronised;
+  get isSynchronized(): boolean {
+    return this.synchronized;
   }
 
   /** Whether this node has keys of its present shard. */
@@ -49,7 +49,7 @@ export class DatasetLineage {
     const { view } = this.context;
     const { processedOffset } = this.replication;
     if (view.myself.isMaster) return processedOffset;
-    if (this.synchronised) return Math.max(processedOffset, MIN_OFFSET);
+    if (this.synchronized) return Math.max(processedOffset, MIN_OFFSET);
     const isEmpty = processedOffset === 0 && this.keyspace.databases[0].size === 0;
     if (isEmpty || this.isIncomplete || view.datasetShardId !== null) return 0;
     return Math.max(Math.min(processedOffset, this.sharedOffset), MIN_OFFSET);
@@ -82,7 +82,7 @@ export class DatasetLineage {
     const { view } = this.context;
     const { myself } = view;
     if (master === myself.master) return false;
-    this.synchronised = false;
+    this.synchronized = false;
     const report = master.lastReplicaReport;
     const isSuccessor = report !== null && report.masterId === view.myMaster?.id;
     // Nodes older than Redis 7.2 do not send a shard id. Their last message as a replica names the master that they
@@ -98,9 +98,9 @@ export class DatasetLineage {
     return true;
   }
 
-  markSynchronised(): void {
+  markSynchronized(): void {
     const { view, store } = this.context;
-    this.synchronised = true;
+    this.synchronized = true;
     this.isIncomplete = false;
     this.sharedOffset = Infinity;
     this.masterUntilMs = 0;
@@ -111,15 +111,15 @@ export class DatasetLineage {
 
   /** This node has become a master. Its dataset is the shard's dataset by definition. */
   becomeMaster(): void {
-    this.markSynchronised();
-    this.synchronised = false;
+    this.markSynchronized();
+    this.synchronized = false;
   }
 
   private handle(event: DatasetEvent): void {
     if (event === 'given-up') {
-      this.synchronised = false;
+      this.synchronized = false;
       this.isIncomplete = true;
     } else if (event === 'reloaded') this.isIncomplete = false;
-    else if (this.isFollowingMaster) this.markSynchronised();
+    else if (this.isFollowingMaster) this.markSynchronized();
   }
 }

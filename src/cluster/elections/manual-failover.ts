@@ -147,8 +147,8 @@ export class ManualFailover {
   checkOffset(): boolean {
     const { state } = this;
     const { context, lineage, replication } = this.dependencies;
-    // Before the first synchronisation the offsets are not comparable.
-    if (state.kind !== 'catching-up' || !lineage.isSynchronised) return false;
+    // Before the first synchronization the offsets are not comparable.
+    if (state.kind !== 'catching-up' || !lineage.isSynchronized) return false;
     if (replication.processedOffset !== state.offset) return false;
     context.log.notice('All master replication stream processed, manual failover can start.');
     this.state = { kind: 'ready', endMs: state.endMs, acceptsLoss: false, isTakeover: false };

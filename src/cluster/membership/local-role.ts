@@ -93,8 +93,8 @@ export class LocalRole {
   }
 
   /** Called when an operator repeats CLUSTER REPLICATE. A replica that has halted at a command resumes replication. */
-  synchroniseAgain(): void {
-    this.dependencies.replication.role?.synchroniseAgain();
+  synchronizeAgain(): void {
+    this.dependencies.replication.role?.synchronizeAgain();
   }
 
   /**
@@ -116,7 +116,7 @@ export class LocalRole {
     this.followed = master;
     if (!lineage.isFollowingMaster)
       replication.follow({ host: master.host, port }, isSameMaster ? 'same' : 'failover');
-    else if (replication.role?.link.isUp === true) lineage.markSynchronised();
+    else if (replication.role?.link.isUp === true) lineage.markSynchronized();
   }
 
   /** Classifies the node that has responded at the address to which replication has connected. */

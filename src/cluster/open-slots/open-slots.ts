@@ -227,7 +227,7 @@ export class OpenSlots {
     if (recorded.isEmpty || master === null || recorded.authorId === master.id) return;
     const hasSpokenAsMaster =
       master.isMaster && master.lastReplicaReport === null && master.replicationOffset > 0;
-    if (hasSpokenAsMaster && lineage.isSynchronised && lineage.offset >= master.replicationOffset)
+    if (hasSpokenAsMaster && lineage.isSynchronized && lineage.offset >= master.replicationOffset)
       recorded.clear();
   }
 

@@ -58,8 +58,8 @@ export class SlotStream implements PropagationSink {
   private held: Buffer[] = [];
   /** Changes of other slots that wait for the end of a large value's command. */
   private interrupted: Buffer[] = [];
-  /** Pieces of large values that were serialised, but not sent. They count as work of a slice. */
-  private serialisedBytes = 0;
+  /** Pieces of large values that were serialized, but not sent. They count as work of a slice. */
+  private serializedBytes = 0;
   /** Whether an execution unit is open, and its commands and keys in the current slot. */
   private isUnitOpen = false;
   private unitCommands: Buffer[] = [];
@@ -105,11 +105,11 @@ export class SlotStream implements PropagationSink {
   slice(): boolean {
     this.checkDataset();
     const { batch } = this;
-    const endBytes = batch.totalBytes + this.serialisedBytes + this.server.knobs.migrationSliceBytes;
+    const endBytes = batch.totalBytes + this.serializedBytes + this.server.knobs.migrationSliceBytes;
     let hasMore = true;
     for (let steps = 0; hasMore && steps < this.server.knobs.migrationSliceKeys; steps++) {
       hasMore = this.step();
-      if (batch.totalBytes + this.serialisedBytes >= endBytes) break;
+      if (batch.totalBytes + this.serializedBytes >= endBytes) break;
     }
     this.batch.flush();
     return hasMore;
@@ -239,7 +239,7 @@ export class SlotStream implements PropagationSink {
     this.large = large;
   }
 
-  /** Does the next step for the frozen values: serialises a piece, or sends one. */
+  /** Does the next step for the frozen values: serializes a piece, or sends one. */
   private sendLarge(large: LargeKeySender[]): void {
     const next = large.at(-1);
     if (next === undefined) {
@@ -250,7 +250,7 @@ export class SlotStream implements PropagationSink {
     }
     const serializedBytes = next.step();
     if (serializedBytes !== null) {
-      this.serialisedBytes += serializedBytes;
+      this.serializedBytes += serializedBytes;
       return;
     }
     for (const change of this.interrupted) this.batch.raw(change);

@@ -51,7 +51,7 @@ export class ClusterView {
   onChange: () => void = () => undefined;
   /**
    * The shard that this node's dataset came from, if that is another shard than its own: the node has a new master
-   * and has not synchronised with it yet. Null: the dataset is from the node's own shard.
+   * and has not synchronized with it yet. Null: the dataset is from the node's own shard.
    */
   datasetShardId: string | null = null;
   /**

@@ -377,7 +377,7 @@ export class Entry extends Value {
       hooks.keyTouched(this.database, this.key);
   }
 
-  /** Signals that the key may be ready for clients that are blocked on it. A new key is signalled automatically. */
+  /** Signals that the key may be ready for clients that are blocked on it. A new key is signaled automatically. */
   ready(): void {
     const { observed, hooks } = this.keyspace;
     if (observed.mayInclude(this.hash)) hooks.keyReady(this.database, this.key);

@@ -1,8 +1,8 @@
 /**
- * Sends the keys of one MIGRATE command: serialises them in slices, in the order of the arguments, and keeps a list of the keys for which
+ * Sends the keys of one MIGRATE command: serializes them in slices, in the order of the arguments, and keeps a list of the keys for which
  * the target's reply is pending.
  *
- * A key is held (see migrating-key-locks.ts) just before it is serialised. The caller releases the hold of each key that
+ * A key is held (see migrating-key-locks.ts) just before it is serialized. The caller releases the hold of each key that
  * {@link KeySender.takeOldestPending} returns.
  */
 import type { Database } from '../../data/keyspace/database.js';
@@ -28,7 +28,7 @@ export interface MigrationContext {
   readonly server: Server;
   readonly links: LinkCache;
   readonly dumpOptions: () => DumpOptions;
-  /** For values that are serialised in one step. */
+  /** For values that are serialized in one step. */
   readonly dumps: DumpEncoder;
   /** The shared batch of RESTORE commands. A sender that adds keys to it empties it in the same call. */
   readonly messages: RestoreCommandEncoder;
@@ -59,7 +59,7 @@ export class KeyInTransit {
     /** Null: the key does not exist here, and is deleted at the target. */
     readonly entry: Entry | null,
     readonly hold: KeyHold,
-    /** For a large value: the part of the payload that is already serialised. */
+    /** For a large value: the part of the payload that is already serialized. */
     readonly payload: LargeValueSerializer | null,
     readonly attempt: DialectAttempt | null = null,
   ) {}
@@ -78,9 +78,9 @@ export class KeySender {
   private pendingBytes = 0;
   /** Abandoned connections for which CLIENT KILL was sent over the current connection. */
   private killed = new Set<AbandonedLink>();
-  /** Serialised bytes that the connection has not accepted, because it is congested. */
+  /** Serialized bytes that the connection has not accepted, because it is congested. */
   private readonly outgoing = new Deque<Buffer>();
-  /** The large value that is being serialised. No other key is serialised meanwhile. */
+  /** The large value that is being serialized. No other key is serialized meanwhile. */
   private large: KeyInTransit | null = null;
 
   /**
@@ -120,16 +120,16 @@ export class KeySender {
   }
 
   /**
-   * Serialises a slice.
+   * Serializes a slice.
    * @param mayBegin whether further keys may be held and sent
-   * @returns false when there is nothing more to serialise at the moment
+   * @returns false when there is nothing more to serialize at the moment
    */
-  serialiseSlice(mayBegin: boolean): boolean {
+  serializeSlice(mayBegin: boolean): boolean {
     const { knobs } = this.context.server;
     let bytes = 0;
     for (let keys = 0; keys < knobs.migrationSliceKeys && bytes < knobs.migrationSliceBytes; keys++) {
       if (this.large?.payload) {
-        bytes += this.serialiseMore(this.large, this.large.payload);
+        bytes += this.serializeMore(this.large, this.large.payload);
         continue;
       }
       const added = mayBegin && this.pendingBytes < knobs.migrationWindowBytes ? this.addNext() : null;
@@ -158,7 +158,7 @@ export class KeySender {
     return replied;
   }
 
-  /** Sends a key once more, because it has changed since it was serialised. The value at the target is replaced. */
+  /** Sends a key once more, because it has changed since it was serialized. The value at the target is replaced. */
   sendChanged(key: string): void {
     this.toResend.push({ key, replaces: true });
   }
@@ -198,7 +198,7 @@ export class KeySender {
     return keys;
   }
 
-  /** Returns how many bytes the next key was serialised to; null when no key can be sent now. */
+  /** Returns how many bytes the next key was serialized to; null when no key can be sent now. */
   private addNext(): number | null {
     const { server, messages, dumps } = this.context;
     if (this.hasNoMoreKeys) return null;
@@ -270,9 +270,9 @@ export class KeySender {
     }
   }
 
-  /** Serialises the next piece of a large value and returns its size. The whole value is sent after the last piece. */
-  private serialiseMore(sent: KeyInTransit, payload: LargeValueSerializer): number {
-    const pieceBytes = payload.serialiseNext();
+  /** Serializes the next piece of a large value and returns its size. The whole value is sent after the last piece. */
+  private serializeMore(sent: KeyInTransit, payload: LargeValueSerializer): number {
+    const pieceBytes = payload.serializeNext();
     if (pieceBytes > 0) return pieceBytes;
     const { server, messages } = this.context;
     const { key, replaces, hold } = sent;

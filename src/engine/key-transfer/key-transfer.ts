@@ -1,9 +1,9 @@
 /**
  * One MIGRATE: moves its keys to the target through a pipeline, and deletes each key here after the target has
- * acknowledged it. The keys are serialised and sent by key-sender.ts.
+ * acknowledged it. The keys are serialized and sent by key-sender.ts.
  *
  * Invariants:
- * - A key is held (see migrating-key-locks.ts) from before it is serialised until its reply has been handled, so the target gets its
+ * - A key is held (see migrating-key-locks.ts) from before it is serialized until its reply has been handled, so the target gets its
  *   last value. A script can change a key that it did not declare; such a key is sent again.
  * - A key is deleted here only after the target has acknowledged it, and its DEL is propagated before the client gets a
  *   reply. Unacknowledged keys stay.
@@ -199,13 +199,13 @@ export class KeyTransfer implements LinkUser {
     link.begin(this, credentials, databaseIndex, this.context.server.ports.cluster?.targetCopies.senderName);
   }
 
-  /** Serialises and sends one slice at most. Finishes when nothing is left to do. */
+  /** Serializes and sends one slice at most. Finishes when nothing is left to do. */
   private pump(): void {
     const { link, sender } = this;
     if (link === null || !this.isReady || this.isOver) return;
     const hadPending = sender.pendingCount > 0;
     const mayBegin = !this.isStopping && !this.areWritesPaused;
-    const hasMore = !link.isCongested && sender.serialiseSlice(mayBegin);
+    const hasMore = !link.isCongested && sender.serializeSlice(mayBegin);
     sender.writeTo(link);
     if (!hadPending && sender.pendingCount > 0) this.recordProgress();
     if (hasMore && !link.isCongested) this.schedule();

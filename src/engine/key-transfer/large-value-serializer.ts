@@ -1,4 +1,4 @@
-/** Serialises the current content of a large value piece by piece, so that the server can serve its clients between two pieces. */
+/** Serializes the current content of a large value piece by piece, so that the server can serve its clients between two pieces. */
 import type { DetachedValue, Value } from '../../data/keyspace/value.js';
 import { DumpEncoder, type DumpOptions } from '../persistence/rdb/dump-payload.js';
 import type { Dialect } from '../../data/rdb/dialect.js';
@@ -14,8 +14,8 @@ export class LargeValueSerializer {
     this.rest = new DumpEncoder(options).pieces(this.frozen, dialect);
   }
 
-  /** Serialises the next piece, of about 16 KiB. Returns its size, or 0 when the payload is complete. */
-  serialiseNext(): number {
+  /** Serializes the next piece, of about 16 KiB. Returns its size, or 0 when the payload is complete. */
+  serializeNext(): number {
     const { value: piece } = this.rest.next();
     if (piece === undefined) {
       this.frozen.free();

@@ -10,7 +10,7 @@ const TEXT =
   'This replica has discarded its dataset for a snapshot of its master, and has not loaded that snapshot.\n';
 
 export const DATASET_LOST =
-  'This replica has lost its dataset, and keeps its files until it has synchronised';
+  'This replica has lost its dataset, and keeps its files until it has synchronized';
 
 export class DiscardedDatasetState {
   constructor(

@@ -58,7 +58,7 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
         : null,
   });
   return [
-    reads('dump key@0', 2, '2.6.0', 'Serialises a value.', (client, request) =>
+    reads('dump key@0', 2, '2.6.0', 'Serializes a value.', (client, request) =>
       dump(persistence, encoders, client, request),
     ),
     restores(`restore ${RESTORE_SYNTAX}`, -4, '2.6.0', 'Creates a key from a payload of DUMP.', handler),

@@ -31,7 +31,7 @@ export class CandidateCatchUp {
     if (
       !isMasterless ||
       record === null ||
-      facts.isSynchronising ||
+      facts.isSynchronizing ||
       compareHistories(history, this.member.history(facts)) <= 0
     )
       return;
@@ -49,8 +49,8 @@ export class CandidateCatchUp {
     actions.push({ do: 'catch-up', source: { address, term, offset: history.offset } });
   }
 
-  /** The catch-up has synchronised the dataset: it is now a prefix of the other replica's history. */
-  onSynchronised({ facts }: Step): void {
+  /** The catch-up has synchronized the dataset: it is now a prefix of the other replica's history. */
+  onSynchronized({ facts }: Step): void {
     const { member } = this;
     // A snapshot skips the membership records in the stream, so adopt the other replica's record.
     if (member.isDiscarded && this.#ordered !== null) member.adopt(this.#ordered.record, facts.offset);

@@ -85,7 +85,7 @@ export interface Policy {
   onLeaderAnnounced(step: Step, record: GroupRecord, peerHost: string): void;
   onCandidateSeen(step: Step, address: MemberAddress): void;
   onStarted?(step: Step): void;
-  onSynchronised?(): void;
+  onSynchronized?(): void;
   onLeaderDeposed?(step: Step): void;
 }
 

@@ -128,12 +128,12 @@ export class Follower {
     return record.master === (this.#successorId ?? id) && (isMaster ? comparison > 0 : comparison >= 0);
   }
 
-  onSynchronised(step: Step): void {
+  onSynchronized(step: Step): void {
     const { member, master } = this;
     // A snapshot includes the master's record.
     if (member.isDiscarded && master !== null && master.record !== null)
       member.adopt(master.record, step.facts.offset);
-    member.onSynchronised();
+    member.onSynchronized();
     // A promise to ignore the master does not interrupt a snapshot transfer, so it takes effect now.
     const isIgnored =
       master !== null &&

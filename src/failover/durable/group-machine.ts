@@ -59,7 +59,7 @@ const LINK_EVENTS: ReadonlySet<GroupEvent['kind']> = new Set([
   'record-received',
   'dataset-discarded',
   'reloaded',
-  'synchronised',
+  'synchronized',
   'caught-up',
 ]);
 
@@ -267,12 +267,12 @@ export class GroupMachine implements MachineView {
         return member.onDatasetDiscarded();
       case 'reloaded':
         return member.onReloaded(event.dataset, event.isIntact);
-      case 'synchronised':
-        policy.onSynchronised?.();
+      case 'synchronized':
+        policy.onSynchronized?.();
         this.missingVoters = null;
-        return follower.onSynchronised(step);
+        return follower.onSynchronized(step);
       case 'caught-up':
-        return this.#catchUp.onSynchronised(step);
+        return this.#catchUp.onSynchronized(step);
     }
   }
 
@@ -524,7 +524,7 @@ export class GroupMachine implements MachineView {
   }
 
   /**
-   * Steps down in favour of a replica's group. This master has never acknowledged a write, or has only just started empty, and has probably
+   * Steps down in favor of a replica's group. This master has never acknowledged a write, or has only just started empty, and has probably
    * replaced the replica's master without having its data.
    */
   #standAside(step: Step): void {

@@ -351,7 +351,7 @@ export class Leader {
 
   /**
    * Whether `next` makes the group large enough to acknowledge writes. Sentinels must learn that immediately, because they abandon a group
-   * that is too small in favour of any other.
+   * that is too small in favor of any other.
    */
   becomesFormedWith(next: GroupRecord): boolean {
     return !isFormed(this.#record) && isFormed(next);

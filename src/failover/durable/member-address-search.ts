@@ -76,7 +76,7 @@ export class MemberAddressSearch {
   }
 
   /**
-   * Whether to wait briefly for an out-of-sync member that has not responded. It may have just synchronised, and would lose to the new
+   * Whether to wait briefly for an out-of-sync member that has not responded. It may have just synchronized, and would lose to the new
    * master the writes that the others have lost.
    */
   awaitsOutOfSyncServer({ nowMs }: Step, responses: readonly VoterStatus[]): boolean {

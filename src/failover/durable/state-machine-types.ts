@@ -42,7 +42,7 @@ export interface ReplicaLink {
   readonly receivedOffset: number;
   /** The records up to `ackOffset` are on the replica's disk. */
   readonly hasSavedRecords: boolean;
-  /** The replica's offset at a partial resynchronisation; null after a snapshot. */
+  /** The replica's offset at a partial resynchronization; null after a snapshot. */
   readonly resumedOffset: number | null;
   readonly silentMs: number;
   /** The time since a slow command last explained the replica's silence or lack of progress. */
@@ -85,7 +85,7 @@ export interface ServerFacts {
   /** The link has worked, and now the master's port refuses connections. */
   readonly isMasterRefusing: boolean;
   /** This replica is receiving or loading a snapshot, or reloading its AOF. */
-  readonly isSynchronising: boolean;
+  readonly isSynchronizing: boolean;
   /** The time since the last bytes of this master's stream or snapshot; Infinity if there were none. */
   readonly masterSilentMs: number;
   /** The time until the master's machine is considered silent, and negative afterwards. Known only under `vedette serve`. */
@@ -200,13 +200,13 @@ export type GroupEvent =
   | { readonly kind: 'successor-introduced'; readonly successor: VoterStatus }
   | { readonly kind: 'replica-introduced'; readonly replica: VoterStatus }
   /** This replica has discarded its dataset for a snapshot, or has got the dataset of its master. */
-  | { readonly kind: 'dataset-discarded' | 'synchronised' }
+  | { readonly kind: 'dataset-discarded' | 'synchronized' }
   /**
    * After `dataset-discarded` the replica has reloaded the dataset from its local AOF. `isIntact`: the AOF has every write that the replica
    * had to keep.
    */
   | { readonly kind: 'reloaded'; readonly dataset: LoadedDataset | null; readonly isIntact: boolean }
-  /** As `synchronised`, but with another replica, after the action `catch-up`. */
+  /** As `synchronized`, but with another replica, after the action `catch-up`. */
   | { readonly kind: 'caught-up' };
 
 export type GroupAction =

@@ -37,7 +37,7 @@ export type WaitReason = (typeof WAIT_REASONS)[number];
  *
  * - `replaced`: a server without that vote responds at the voter's address.
  * - `outdated`: the voter has come back with older files than it had.
- * - `returning`: the voter responds, and is connecting or synchronising.
+ * - `returning`: the voter responds, and is connecting or synchronizing.
  */
 export const VOTER_STATES = ['silent', 'replaced', 'outdated', 'returning'] as const;
 

@@ -152,7 +152,7 @@ export class VoterState {
       inheritedIds: this.#inheritedIds,
       isRecovering: !this.isIntact,
       isRestored: this.#isRestored,
-      isLoading: this.#isDiscarded && facts.isSynchronising,
+      isLoading: this.#isDiscarded && facts.isSynchronizing,
       hasCopiedData: (this.#hasCopiedData && record === null && !facts.isEmpty) || undefined,
       isIncumbent: facts.master === null,
       isStray: this.isStray(facts) || undefined,
@@ -335,7 +335,7 @@ export class VoterState {
    * The dataset is now a prefix of the master's history. After a snapshot the server is recovering, because the snapshot may be older than
    * the dataset that it replaced.
    */
-  onSynchronised(): void {
+  onSynchronized(): void {
     this.#isRecovering ||= this.#isDiscarded && this.record !== null;
     this.#isDiscarded = false;
     this.unfreezeHistory();
@@ -343,7 +343,7 @@ export class VoterState {
 
   /** The dataset is now a prefix of another replica's history. This server has still had no master since its start. */
   onCaughtUp(wasRestored: boolean): void {
-    this.onSynchronised();
+    this.onSynchronized();
     this.#isRestored = wasRestored;
   }
 

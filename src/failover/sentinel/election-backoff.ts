@@ -16,7 +16,7 @@ import type { ElectionFacts } from './election-types.js';
 /** The maximum random backoff after a split vote. It doubles with each failure. */
 const SPLIT_RETRY_MS = 60;
 const SPLIT_RETRY_LIMIT_MS = 2000;
-/** The random part of the wait after a vote or an attempt (the 1000 ms of Redis Sentinel's desynchronisation). */
+/** The random part of the wait after a vote or an attempt (the 1000 ms of Redis Sentinel's desynchronization). */
 export const DESYNC_MS = 1000;
 const BACKOFF_FACTOR = 2;
 /** The wait for a leader of a durable group that may be a stock sentinel, which polls and needs seconds for a failover. */

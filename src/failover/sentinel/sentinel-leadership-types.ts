@@ -50,7 +50,7 @@ export interface LeadershipFacts {
   readonly downAfterMs: number;
   /** The replica that is the master already; null if there is none. */
   readonly successor: string | null;
-  /** How many replicas may synchronise with the new master at a time; at least one always may. */
+  /** How many replicas may synchronize with the new master at a time; at least one always may. */
   readonly parallelSyncs: number;
 }
 

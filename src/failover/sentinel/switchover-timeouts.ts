@@ -23,7 +23,7 @@ export function catchUpMs({ failoverTimeoutMs, downAfterMs }: LeadershipFacts, i
 
 /**
  * How long a fenced master rejects writes while the replica catches up. A master that has not confirmed the fence gets extra time, so that
- * it can be recognised as silent.
+ * it can be recognized as silent.
  */
 export function drainTimeoutMs(facts: LeadershipFacts, isPlanned: boolean, isConfirmed: boolean): number {
   return Math.min(catchUpMs(facts, isPlanned), MAX_CATCH_UP_MS) + (isConfirmed ? 0 : silenceLimitMs(facts));

@@ -137,7 +137,7 @@ export class ExternalReplica {
    */
   private checkAlias(): void {
     const { source, listedBy, info } = this;
-    const isConnected = info?.masterLinkUp === true || info?.isSynchronising === true;
+    const isConnected = info?.masterLinkUp === true || info?.isSynchronizing === true;
     if (listedBy === null || source === null || this.hasCheckedAlias || !isConnected) return;
     this.hasCheckedAlias = true;
     // An alias is not replaced by the member's own address, because the replica uses the alias again after a restart with an unchanged

@@ -67,7 +67,7 @@ export class ReplicaRepointer {
     const ageMs = this.group.ageOf(repointedAtMs);
     if (this.replicas.memberFollowedBy(replica) !== master) return ageMs > RETRY_MS;
     return (
-      info.masterLinkUp === true || (!info.isSynchronising && ageMs > this.group.settings.failoverTimeoutMs)
+      info.masterLinkUp === true || (!info.isSynchronizing && ageMs > this.group.settings.failoverTimeoutMs)
     );
   }
 

@@ -23,7 +23,7 @@ const INTERVAL_MS = 2000;
 const TIMEOUT_MS = 5000;
 const FIRST_ROWS = 6;
 const NEARLY_FULL = 0.9;
-const LABELLED_MS = [1, 10, 100, 1000, 10_000];
+const LABELED_MS = [1, 10, 100, 1000, 10_000];
 
 async function fetchJson<Value>(path: string, method: string): Promise<Value> {
   return JSON.parse(await requestText(path, method, TIMEOUT_MS)) as Value;
@@ -139,7 +139,7 @@ function LatencyCard({ waits }: { waits: Latencies }) {
         {waits.buckets.map(({ upToMs, commands }, index) => (
           <div title={`${formatCount(commands)} ${bucketText(waits, index)}`}>
             {commands > 0 && <i style={{ height: `${(100 * commands) / maxCount}%` }} />}
-            {upToMs !== null && LABELLED_MS.includes(upToMs) && (
+            {upToMs !== null && LABELED_MS.includes(upToMs) && (
               <span class="quiet">{formatShortTime(upToMs)}</span>
             )}
           </div>

@@ -35,7 +35,7 @@ export function Rates({ lines }: { lines: readonly Line[] }) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const chart = useRef<ChartClass<'line'> | null>(null);
   useEffect(() => {
-    // Grey is readable in both color schemes.
+    // Gray is readable in both color schemes.
     Chart.defaults.color = '#808890';
     const grid = { color: '#80808030' };
     const ticks = {

@@ -1,4 +1,4 @@
-/** Recognises the errors with which a server says that it has not executed a command, and that a later attempt may succeed. */
+/** Recognizes the errors with which a server says that it has not executed a command, and that a later attempt may succeed. */
 import { isWord } from '../../base/resp/ascii.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { beginningOf, ReplyType } from '../framing/reply-scanner.js';

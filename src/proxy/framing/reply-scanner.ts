@@ -102,7 +102,7 @@ export function elementsOf(array: Buffer): Buffer[] {
   return elements;
 }
 
-/** The first bytes of a reply are enough to recognise it. */
+/** The first bytes of a reply are enough to recognize it. */
 export const BEGINNING_BYTES = 256;
 
 export function beginningOf(reply: Buffer): string {

@@ -66,7 +66,7 @@ function doReplicaOf(replication: Replication, client: Client, args: string[]): 
   if (Number.isNaN(port)) return;
   const link = replication.role?.link;
   if (link !== undefined && toLowerAscii(link.host) === toLowerAscii(host) && link.port === port) {
-    if (replication.role?.synchroniseAgain() === true) return reply.ok();
+    if (replication.role?.synchronizeAgain() === true) return reply.ok();
     server.log.notice(
       'REPLICAOF would result into synchronization with the master we are already connected with. ' +
         'No operation performed.',

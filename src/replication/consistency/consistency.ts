@@ -239,7 +239,7 @@ export class Consistency {
   }
 
   /**
-   * Forces a full resynchronisation by switching to a replication id that the master does not know. Until the snapshot arrives, the replica
+   * Forces a full resynchronization by switching to a replication id that the master does not know. Until the snapshot arrives, the replica
    * keeps its data and its position in elections.
    */
   private resynchronize(): boolean {

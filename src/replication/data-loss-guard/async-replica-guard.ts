@@ -120,7 +120,7 @@ export class AsyncReplicaGuard {
     if (this.source !== null) this.source.endedMs = lastStreamMs;
   }
 
-  onSynchronised(): void {
+  onSynchronized(): void {
     const facts = this.master?.facts;
     this.source = { runId: facts?.isMaster === true ? facts.runId : undefined, endedMs: Infinity };
     this.origin = 'copy';

@@ -112,9 +112,9 @@ export class DataLossGuard {
     if (assignment !== 'same') this.durable.endRefusal();
   }
 
-  onSynchronised(): void {
+  onSynchronized(): void {
     this.context.history.addAncestors(this.masterHistories?.slice(1) ?? []);
-    this.asynchronous.onSynchronised();
+    this.asynchronous.onSynchronized();
   }
 
   /** The dataset is considered complete and up to date: it was synchronized or reloaded, or this server was promoted. */

@@ -1,4 +1,4 @@
-/** The disconnected replicas that may come back for a partial resynchronisation. Pure. */
+/** The disconnected replicas that may come back for a partial resynchronization. Pure. */
 
 interface Absence {
   /** The replica has at most this offset. */

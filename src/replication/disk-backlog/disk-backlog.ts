@@ -1,5 +1,5 @@
 /**
- * The AOF as a long replication backlog: how far back it serves a partial resynchronisation, and which incremental files are kept for that
+ * The AOF as a long replication backlog: how far back it serves a partial resynchronization, and which incremental files are kept for that
  * after a rewrite has replaced them.
  */
 import { SHORT_ABSENCE_MS, REPLICA_SILENCE_MS } from '../../failover/durable/timeouts.js';
@@ -35,7 +35,7 @@ export class DiskBacklog {
   readonly recorder: ReplicationStreamRecorder;
   /** The size of the incremental AOF files that are kept only for replicas. */
   keptBytes = 0;
-  /** The partial resynchronisations that have begun on the disk. */
+  /** The partial resynchronizations that have begun on the disk. */
   resumeCount = 0;
   /**
    * The out-of-sync members. All servers of a durable group know them from its record, so the next master keeps the incremental files too.
@@ -66,7 +66,7 @@ export class DiskBacklog {
   open(session: ReplicaSession, backlog: Backlog, offset: number): StreamCursor {
     const { server, history } = this;
     const giveUp = (reason: string): void => {
-      server.log.warning(`Replica ${session.name} needs a full resynchronisation, because ${reason}.`);
+      server.log.warning(`Replica ${session.name} needs a full resynchronization, because ${reason}.`);
       session.client.close();
     };
     this.resumeCount++;
@@ -121,7 +121,7 @@ export class DiskBacklog {
     if (this.keptBytes < bytesBefore) aof.directory.deleteHistory(() => undefined);
   }
 
-  /** How many bytes of the stream to serve from disk. Beyond that a full resynchronisation is cheaper. */
+  /** How many bytes of the stream to serve from disk. Beyond that a full resynchronization is cheaper. */
   private get reachBytes(): number {
     return Math.max(this.server.config.values['repl-backlog-disk-size'], this.aof.baseBytes);
   }

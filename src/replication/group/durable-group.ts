@@ -478,12 +478,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     this.driver.send({ kind: 'reloaded', dataset, isIntact });
   }
 
-  onSynchronised(): void {
+  onSynchronized(): void {
     const record = this.masterRecord;
     // A dataset from the files of an older release has no term.
     if (this.isDiscarded && record !== null) this.context.history.term ??= storedTerm(record);
     this.driver.send({
-      kind: this.context.link()?.isCatchingUp === true ? 'caught-up' : 'synchronised',
+      kind: this.context.link()?.isCatchingUp === true ? 'caught-up' : 'synchronized',
     });
   }
 

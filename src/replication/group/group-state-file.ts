@@ -1,6 +1,6 @@
 /**
  * Reads and writes `durable-group-file`. Each write creates a new file, whose text contains that file's identity in the file system. So
- * older content is recognised as a copy, however it was put back.
+ * older content is recognized as a copy, however it was put back.
  */
 import { modeForReplacing } from '../../base/platform/file-modes.js';
 import { dirname } from 'node:path';

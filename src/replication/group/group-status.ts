@@ -133,7 +133,7 @@ function waitOf(
   local: LocalCondition,
 ): Wait | null {
   if (leader !== null) return local.isBlockedByDisk ? waitFor('disk') : leader.wait(nowMs, facts);
-  if (!local.hasStarted || ((facts.isLinkUp || facts.isSynchronising) && !facts.hasLostMaster)) return null;
+  if (!local.hasStarted || ((facts.isLinkUp || facts.isSynchronizing) && !facts.hasLostMaster)) return null;
   return waitWithoutMaster({
     record: member.record,
     missingVoters,

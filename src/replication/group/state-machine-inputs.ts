@@ -54,7 +54,7 @@ export function readFacts(
     master: link,
     isLinkUp: link?.isUp === true,
     isMasterRefusing: link?.isRefused === true && values['durable-down-when-refused'],
-    isSynchronising: link?.stateName === 'sync',
+    isSynchronizing: link?.stateName === 'sync',
     masterSilentMs: silence.masterSilentMs,
     offset: sources.offset(),
     term: sources.history.term,

@@ -1,5 +1,5 @@
 /**
- * Full resynchronisation on the master: decides when to take a snapshot, which replicas share it, and sends it.
+ * Full resynchronization on the master: decides when to take a snapshot, which replicas share it, and sends it.
  *
  * A snapshot begins between two execution units and has the offset of that moment. Later writes wait in the backlog, behind the cursor of
  * each replica that cannot receive them interleaved with the snapshot (interleaved-full-sync.ts). With `repl-diskless-sync` the snapshot goes
@@ -133,7 +133,7 @@ export class FullSync {
     this.context.requestCheck();
   }
 
-  /** The snapshot is cancelled if no receiver is left. */
+  /** The snapshot is canceled if no receiver is left. */
   onReplicaGone(session: ReplicaSession): void {
     const { snapshot } = this;
     if (snapshot === null) return;
@@ -150,7 +150,7 @@ export class FullSync {
     this.end();
   }
 
-  /** FLUSHALL makes a diskless snapshot useless. Its replicas are disconnected and synchronise again. */
+  /** FLUSHALL makes a diskless snapshot useless. Its replicas are disconnected and synchronize again. */
   onFlushAll(): void {
     const { snapshot } = this;
     if (snapshot?.kind !== 'sockets') return;
@@ -175,7 +175,7 @@ export class FullSync {
         plans.set(session, plan);
         continue;
       }
-      this.context.server.log.warning(`Can't synchronise replica ${session.name}: ${plan.message}`);
+      this.context.server.log.warning(`Can't synchronize replica ${session.name}: ${plan.message}`);
       // After this error a replica logs the text and tries again. After ERR it would fall back to SYNC.
       this.refuse(session, `NOMASTERLINK Can't SYNC: ${plan.message}`);
     }

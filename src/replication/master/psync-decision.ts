@@ -1,7 +1,7 @@
-/** Decides between partial and full resynchronisation. Pure. */
+/** Decides between partial and full resynchronization. Pure. */
 import { sharedEnd, type Identity, type Offset } from '../ids-and-offsets.js';
 
-/** The arguments of PSYNC. The replication id is `?` when the replica asks for a full resynchronisation. */
+/** The arguments of PSYNC. The replication id is `?` when the replica asks for a full resynchronization. */
 export interface PsyncRequest {
   readonly replid: string;
   /** The first byte that the replica does not have. */
@@ -14,7 +14,7 @@ export interface BacklogWindow {
 }
 
 export type FullResyncReason =
-  /** The replica asked for a full resynchronisation. */
+  /** The replica asked for a full resynchronization. */
   | 'requested'
   /** The replication id is neither the present one nor an earlier one. */
   | 'unknown-history'

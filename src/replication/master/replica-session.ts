@@ -58,7 +58,7 @@ export interface SnapshotSender {
   pump(): void;
   /** For how long the replica has not received anything although bytes were pending; 0 if that delays no snapshot. */
   stalledMs(nowMs: number): number;
-  /** The replica has disconnected, or the snapshot was cancelled. */
+  /** The replica has disconnected, or the snapshot was canceled. */
   abandon(): void;
 }
 
@@ -93,7 +93,7 @@ export class ReplicaSession implements ConnectionHandler {
   diskAckOffset: Offset = START;
   /** Set once the acknowledgements of this replica count in a durable group (failover/durable/replica-tracker.ts). */
   memberId: MemberId | null = null;
-  /** How much of the stream the replica had at a partial resynchronisation from memory; otherwise null. */
+  /** How much of the stream the replica had at a partial resynchronization from memory; otherwise null. */
   resumedOffset: number | null = null;
   /** The last acknowledgement said that the replica does not sync each write. */
   countsInMemory = false;

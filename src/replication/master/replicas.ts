@@ -65,7 +65,7 @@ export class Replicas {
     if (this.sessions.size === 0) this.emptySinceMs = this.server.steadyNowMs;
   }
 
-  /** The replicas then reconnect and synchronise again. */
+  /** The replicas then reconnect and synchronize again. */
   disconnectAll(): void {
     for (const session of [...this.sessions.values()]) session.client.close();
   }
@@ -87,7 +87,7 @@ export class Replicas {
         session.isStopped = true;
         this.server.log.warning(
           `Disconnecting replica ${session.name}, because ${readerOfKind(kind).name} cannot execute ${description}. ` +
-            'It needs a full resynchronisation.',
+            'It needs a full resynchronization.',
         );
       }
     };

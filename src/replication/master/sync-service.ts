@@ -1,4 +1,4 @@
-/** Carries out PSYNC and SYNC: makes a client a replica, by a partial or a full resynchronisation. */
+/** Carries out PSYNC and SYNC: makes a client a replica, by a partial or a full resynchronization. */
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 import type { DiskBacklog } from '../disk-backlog/disk-backlog.js';
@@ -38,7 +38,7 @@ export class SyncService {
     return options;
   }
 
-  /** Whether the client may synchronise now. If not, it gets an error, unless it is a replica already. */
+  /** Whether the client may synchronize now. If not, it gets an error, unless it is a replica already. */
   mayServe(client: Client): boolean {
     if (client.connection === null || this.context.replicas.of(client) !== undefined) return false;
     const options = this.replconfOptionsOf(client);
@@ -54,7 +54,7 @@ export class SyncService {
     return error === null;
   }
 
-  /** PSYNC: continues the stream if possible, or begins a full resynchronisation. */
+  /** PSYNC: continues the stream if possible, or begins a full resynchronization. */
   handlePsync(client: Client, request: PsyncRequest): void {
     const { server, translated } = this.context;
     const history =

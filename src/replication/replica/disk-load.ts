@@ -109,7 +109,7 @@ export class DiskLoad implements SnapshotLoad {
     if (server.persistenceStatus.isDatasetLost) {
       server.log.warning(
         'This replica has lost its dataset, because the load did not finish. Its files are unchanged. ' +
-          'It does not offer itself for promotion until it has synchronised.',
+          'It does not offer itself for promotion until it has synchronized.',
       );
     }
   }

@@ -20,7 +20,7 @@ export interface HandshakeOptions {
   readonly listeningPort: number;
   /** `replica-announce-ip`, null when unset. */
   readonly announcedAddress: string | null;
-  /** The current history and the last applied offset; null requests a full resynchronisation. */
+  /** The current history and the last applied offset; null requests a full resynchronization. */
   readonly resumeFrom: { readonly replid: ReplicationId; readonly offset: Offset } | null;
   /** This server as a member of a durable group; null without durable mode. */
   readonly group: GroupIntroduction | null;
@@ -29,7 +29,7 @@ export interface HandshakeOptions {
   readonly history?: HistoryQuery | null;
   /** In a cluster: classifies the node id of the server that responds. */
   readonly identifyNode?: (id: string) => MasterIdentity;
-  /** This node's own id. Behind NAT its master cannot recognise it by its address. */
+  /** This node's own id. Behind NAT its master cannot recognize it by its address. */
   readonly nodeId?: () => string;
   /** FAILOVER: tells the new master to promote itself first. */
   readonly failover: boolean;
@@ -375,7 +375,7 @@ export class Handshake {
   }
 
   private receiveContinue(line: string): HandshakeStep {
-    // A replica that asked for a full resynchronisation has no dataset to continue with.
+    // A replica that asked for a full resynchronization has no dataset to continue with.
     if (this.options.resumeFrom === null) return this.giveUp('Master replied +CONTINUE to a full request.');
     this.expected = [];
     const spaceIndex = line.indexOf(' ');

@@ -170,7 +170,7 @@ export class MasterLink {
   }
 
   /**
-   * Synchronises with another replica, and then returns to the master (failover/durable/candidate-catch-up.ts). It acknowledges nothing there, so it
+   * Synchronizes with another replica, and then returns to the master (failover/durable/candidate-catch-up.ts). It acknowledges nothing there, so it
    * breaks no election promise.
    */
   catchUp(source: CatchUpSource): void {

@@ -42,7 +42,7 @@ export interface ReplicaOffsets {
 }
 
 /** INFO shows offset 1 while the stream cannot be resumed. */
-const NEVER_SYNCHRONISED = 1 as Offset;
+const NEVER_SYNCHRONIZED = 1 as Offset;
 
 export interface ReplicaRoleContext {
   readonly server: Server;
@@ -60,8 +60,8 @@ export interface ReplicaRoleContext {
   readonly onPsyncReply: (accepted: boolean) => boolean;
   /** Opens the append-only log, if it is enabled, after dataset and offset have become those of the master. */
   readonly resumeLog: (received: SnapshotLoadResult['received']) => void;
-  /** The dataset is that of the master now, after a full or a partial resynchronisation. */
-  readonly onSynchronised: () => void;
+  /** The dataset is that of the master now, after a full or a partial resynchronization. */
+  readonly onSynchronized: () => void;
   /** The replica has stopped inside a transaction or a script, of which it has applied a part. */
   readonly onPartlyApplied: () => void;
   /** The offset up to which the append-only log of this server is on disk; null without a log. */
@@ -127,7 +127,7 @@ export class ReplicaRole implements LinkOwner {
   get offsets(): ReplicaOffsets {
     const { applier } = this.link;
     if (applier !== null) return { received: applier.receivedOffset, applied: applier.appliedOffset };
-    const offset = this.resumePoint === null ? NEVER_SYNCHRONISED : this.context.history.offset;
+    const offset = this.resumePoint === null ? NEVER_SYNCHRONIZED : this.context.history.offset;
     return { received: offset, applied: offset };
   }
 
@@ -146,7 +146,7 @@ export class ReplicaRole implements LinkOwner {
       this.acknowledge();
   }
 
-  /** Connects again and asks for a full resynchronisation. The dataset and its position stay until that has succeeded. */
+  /** Connects again and asks for a full resynchronization. The dataset and its position stay until that has succeeded. */
   requestSnapshot(): void {
     this.needsSnapshot = true;
     this.link.reconnect();
@@ -156,7 +156,7 @@ export class ReplicaRole implements LinkOwner {
    * An operator has repeated REPLICAOF for the current master. After a link error the replica requests a snapshot immediately, which also
    * leads past a command that has failed. Returns false, and does nothing, without such an error.
    */
-  synchroniseAgain(): boolean {
+  synchronizeAgain(): boolean {
     const { link } = this;
     if (link.problem === null) return false;
     if (link.problem.kind === 'command-failed') this.needsSnapshot = true;
@@ -229,7 +229,7 @@ export class ReplicaRole implements LinkOwner {
   }
 
   /**
-   * The dataset is being replaced, so the old stream cannot be resumed any more. If a full resynchronisation fails before
+   * The dataset is being replaced, so the old stream cannot be resumed any more. If a full resynchronization fails before
    * this call, the old stream can still be resumed.
    */
   forgetResumePoint(): void {
@@ -277,7 +277,7 @@ export class ReplicaRole implements LinkOwner {
     });
     this.resumePoint = { databaseIndex };
     this.needsSnapshot = false;
-    this.context.onSynchronised();
+    this.context.onSynchronized();
     return applier;
   }
 
@@ -294,7 +294,7 @@ export class ReplicaRole implements LinkOwner {
       onStopped: (error, isPartial) => this.stop(error, isPartial),
       onProtocolError: (text) => {
         server.log.warning(`Protocol error in the master's stream: ${text}`);
-        // A partial resynchronisation would repeat the same bytes.
+        // A partial resynchronization would repeat the same bytes.
         this.requestSnapshot();
       },
     };
@@ -307,7 +307,7 @@ export class ReplicaRole implements LinkOwner {
       `Replication has stopped, because ${reason}. This replica keeps its ` +
         `data${isPartial ? ', with a part of that transaction or script' : ''}. To resume, repeat ` +
         'REPLICAOF or CLUSTER REPLICATE for a full ' +
-        `resynchronisation${commandName === 'select' ? '' : ', or set propagation-error-behavior to ignore'}.`,
+        `resynchronization${commandName === 'select' ? '' : ', or set propagation-error-behavior to ignore'}.`,
     );
     this.link.stop(reason);
     if (isPartial) onPartlyApplied();

@@ -2,7 +2,7 @@
  * The delay before the next attempt to connect to the master. Pure.
  *
  * Redis retries once per second. Here the first ten retries follow after 100 ms each. After REPLICAOF the new master is
- * often still being promoted or synchronising itself, and a failover ends only when the replicas follow the new master.
+ * often still being promoted or synchronizing itself, and a failover ends only when the replicas follow the new master.
  */
 
 export const QUICK_RETRY_MS = 100;

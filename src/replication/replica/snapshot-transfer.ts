@@ -1,5 +1,5 @@
 /**
- * The transfer of one snapshot from the master, during a full resynchronisation: passes the payload to the load, and the bytes
+ * The transfer of one snapshot from the master, during a full resynchronization: passes the payload to the load, and the bytes
  * of the stream that arrive before the load has finished to a spool.
  */
 import type { Connection } from '../../base/platform/platform.js';

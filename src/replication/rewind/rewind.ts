@@ -91,7 +91,7 @@ export class Rewind {
     this.load(null);
   }
 
-  onSynchronised(): void {
+  onSynchronized(): void {
     this.last = null;
     if (this.stage !== 'unloaded') return;
     this.stage = 'idle';

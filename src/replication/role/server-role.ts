@@ -28,11 +28,11 @@ import { RoleDependentBehavior } from './role-dependent-behavior.js';
 import type { TranslatedReplicationStream } from '../stream/translated-replication-stream.js';
 
 /**
- * `synchronised`: a replica's dataset is now that of its master. `given-up`: the replica has discarded its dataset for a snapshot of the
+ * `synchronized`: a replica's dataset is now that of its master. `given-up`: the replica has discarded its dataset for a snapshot of the
  * master that is not complete yet, or has applied a part of a transaction and stopped. `reloaded`: after `given-up`, the replica has
  * reloaded the dataset from its local AOF.
  */
-export type DatasetEvent = 'synchronised' | 'given-up' | 'reloaded';
+export type DatasetEvent = 'synchronized' | 'given-up' | 'reloaded';
 
 /**
  * Why a replica must not be promoted. `lost`: it has discarded its keys and has not loaded new ones. `missing`: it has no keys,
@@ -242,7 +242,7 @@ export class ServerRole {
     this.effects.beginMaster();
     server.config.assign('replicaof', null);
     this.effects.updateSink();
-    // An incomplete full resynchronisation may have closed the append-only log.
+    // An incomplete full resynchronization may have closed the append-only log.
     persistence.aof.resume();
     this.effects.apply();
     this.formerClients.onPromoted();
@@ -336,7 +336,7 @@ export class ServerRole {
     this.context.persistence.datasetLoss.end();
   }
 
-  /** The dataset is about to be replaced, so this server's own replicas must synchronise again. */
+  /** The dataset is about to be replaced, so this server's own replicas must synchronize again. */
   private detachReplicas(): void {
     this.leavePosition();
     this.context.onDatasetEvent('given-up');
@@ -391,10 +391,10 @@ export class ServerRole {
         isSwitchingOver: () => failover().isSwitchingOver,
         onPsyncReply: (accepted) => failover().onPsyncReply(accepted),
         resumeLog: (received) => persistence.aof.resume(received),
-        onSynchronised: () => {
-          this.rewind.onSynchronised();
+        onSynchronized: () => {
+          this.rewind.onSynchronized();
           this.acceptDataset();
-          onDatasetEvent('synchronised');
+          onDatasetEvent('synchronized');
         },
         onPartlyApplied: () => this.markPartlyApplied(),
         localDiskOffset: () => this.localDiskOffset,

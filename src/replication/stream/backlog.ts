@@ -1,5 +1,5 @@
 /**
- * The replication backlog: the most recent part of the replication stream. All replicas and all partial resynchronisations read from this
+ * The replication backlog: the most recent part of the replication stream. All replicas and all partial resynchronizations read from this
  * one buffer.
  *
  * The bytes are in append-only blocks, so sockets can get slices of them without copying. Each replica has a cursor. A block is dropped

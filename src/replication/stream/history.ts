@@ -32,7 +32,7 @@ export class History {
   readonly stream: OutgoingStream;
   /** The term of the last membership record of a durable group in this history, in its stored form (failover/durable/history-position.ts). */
   term: string | undefined = undefined;
-  /** The lowest replica offset from which the AOF can serve a partial resynchronisation. */
+  /** The lowest replica offset from which the AOF can serve a partial resynchronization. */
   firstOffsetOnDisk: () => number = () => Infinity;
   private current: Identity;
   /** The history that the append-only log had when it was opened. */

@@ -98,7 +98,7 @@ export class ReplicaIncompatibleCommands {
     while (bytes[at] !== CR) nameLength = nameLength * 10 + bytes[at++] - ZERO;
     if (nameLength >= NAME_LENGTH_LIMIT) return null;
     const candidates = CANDIDATES[(bytes[at + 2] | LOWER_CASE_BIT) * NAME_LENGTH_LIMIT + nameLength];
-    // The most frequent write, SET without options, is recognised by its name length and argument count alone.
+    // The most frequent write, SET without options, is recognized by its name length and argument count alone.
     if (candidates === null || (hasThreeArgs && nameLength === 'set'.length)) return null;
     const { request } = this;
     const found = request.locate(bytes, start, end) ? applyRules(request, candidates) : null;

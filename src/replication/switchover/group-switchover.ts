@@ -227,7 +227,7 @@ export class GroupSwitchover implements SwitchoverStrategy {
     const { server, stepDown } = this.context;
     server.log.notice('Asking a sentinel to fail over.');
     attempt.stage = { name: 'ordered' };
-    // This pause outlasts an aborted shutdown, because SENTINEL FAILOVER cannot be cancelled.
+    // This pause outlasts an aborted shutdown, because SENTINEL FAILOVER cannot be canceled.
     server.pause.begin('failover', Infinity, true);
     attempt.sentinels.requestFailover((outcome) => {
       server.beginTurn();

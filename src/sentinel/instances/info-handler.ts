@@ -358,7 +358,7 @@ function isStillInGroup(
       isFormed(master.durable) &&
       [...master.replicas.values()].every(({ durable }) => !isFormed(durable) || durable?.group === group)
     );
-  // A full synchronisation leaves no former id. A master gets a new id when its first replica connects, so that id may be unknown.
+  // A full synchronization leaves no former id. A master gets a new id when its first replica connects, so that id may be unknown.
   const formerId = report.dataset.histories.at(1)?.replid;
   return formerId !== undefined && (roleBefore === 'master' || master.history.has(formerId));
 }

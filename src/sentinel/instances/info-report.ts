@@ -23,7 +23,7 @@ export interface InfoReport {
   readonly masterPort: number | null;
   readonly masterLinkUp: boolean | null;
   /** The replica is receiving a snapshot, so it has a connection although its link is not up. */
-  readonly isSynchronising: boolean;
+  readonly isSynchronizing: boolean;
   /** How long the link to the master has been down: 0 if INFO does not say so, negative if it never was up. */
   readonly masterLinkDownMs: number;
   readonly priority: number | null;
@@ -33,7 +33,7 @@ export interface InfoReport {
   /** This replica keeps its data, because its master has come back without them. */
   readonly refusesMaster: boolean;
   /** The replica has never had the dataset of its master, and must not be promoted. */
-  readonly isUnsynchronised: boolean;
+  readonly isUnsynchronized: boolean;
   readonly dataset: ServerFacts;
   /** `availability-zone`; empty if the server has none. */
   readonly zone: string;
@@ -55,13 +55,13 @@ export function parseInfo(text: string): InfoReport {
     masterHost: fields.get('master_host') ?? null,
     masterPort: parsePort(fields.get('master_port') ?? ''),
     masterLinkUp: parseWord(fields.get('master_link_status'), 'up'),
-    isSynchronising: fields.get('master_sync_in_progress') === '1',
+    isSynchronizing: fields.get('master_sync_in_progress') === '1',
     masterLinkDownMs: (parseNumber(fields.get('master_link_down_since_seconds')) ?? 0) * 1000,
     priority: parseNumber(fields.get('slave_priority')),
     offset: parseOffset(fields.get(role === 'master' ? 'master_repl_offset' : 'slave_repl_offset')),
     announced: parseWord(fields.get('replica_announced'), '1'),
     refusesMaster: fields.get('empty_master') === 'refused',
-    isUnsynchronised: fields.get('replica_dataset') === 'unsynchronised',
+    isUnsynchronized: fields.get('replica_dataset') === 'unsynchronised',
     dataset: serverFactsIn(fields),
     zone: fields.get('availability_zone') ?? '',
     durable: parseDurableReport(fields),

@@ -30,8 +30,8 @@ export class Replica extends ServerInstance {
   masterLinkDownMs = 0;
   /** When the replica was last known to have the stream of the group's master. */
   linkedMs: number;
-  private isSynchronising = false;
-  private isUnsynchronised = false;
+  private isSynchronizing = false;
+  private isUnsynchronized = false;
   /** The server was the master until a failover, and has not reported the role replica since. */
   isFormerMaster = false;
   private reportsRefusal = false;
@@ -73,9 +73,9 @@ export class Replica extends ServerInstance {
   /** The master lists this replica, but the replica names another host than this sentinel knows for any server of the group. */
   get followsMasterUnderAlias(): boolean {
     const { master, masterHost, masterPort } = this;
-    const isLinked = this.reportedRole === 'replica' && (this.masterLinkUp || this.isSynchronising);
+    const isLinked = this.reportedRole === 'replica' && (this.masterLinkUp || this.isSynchronizing);
     if (!isLinked || masterPort !== master.address.port || !master.lists(this.address)) return false;
-    const hasMastersData = this.isSynchronising || master.history.has(this.replicationIds[0]);
+    const hasMastersData = this.isSynchronizing || master.history.has(this.replicationIds[0]);
     return hasMastersData && master.findServer(addressOf(masterHost, masterPort)) === null;
   }
 
@@ -128,7 +128,7 @@ export class Replica extends ServerInstance {
     if (this.suspected) return 'none';
     if (this.infoAsOfMs === null || this.infoAsOfMs < sinceMs) return this.link.isUp ? 'awaited' : 'none';
     if (!this.follows(this.master.address)) return 'none';
-    if (this.masterLinkUp || this.isSynchronising) return 'linked';
+    if (this.masterLinkUp || this.isSynchronizing) return 'linked';
     return this.masterLinkDownMs < 0 ? 'none' : 'lost';
   }
 
@@ -140,7 +140,7 @@ export class Replica extends ServerInstance {
     this.applyCommonInfo(report, text, requestedAtMs, nowMs);
     this.masterLinkDownMs = report.masterLinkDownMs;
     this.reportsRefusal = report.refusesMaster;
-    this.isUnsynchronised = report.isUnsynchronised;
+    this.isUnsynchronized = report.isUnsynchronized;
     this.zone = report.zone;
     if (report.priority !== null) this.priority = report.priority;
     if (report.announced !== null) this.announced = report.announced;
@@ -148,7 +148,7 @@ export class Replica extends ServerInstance {
     if (report.role !== 'replica') return;
     this.cameBackEmpty = false;
     this.isFormerMaster = false;
-    this.isSynchronising = report.isSynchronising;
+    this.isSynchronizing = report.isSynchronizing;
     const { masterHost, masterPort } = report;
     if (masterHost === null || masterPort === null) return;
     if (masterHost !== this.masterHost || masterPort !== this.masterPort) {
@@ -186,7 +186,7 @@ export class Replica extends ServerInstance {
       this.promotionRefused?.isOnlyBehind === true && (this.master.isDurable || this.durable === null);
     const refused = isRetried ? null : this.promotionRefused;
     const { settings } = this.master;
-    const isOverridden = acceptsLoss && this.isUnsynchronised && this.durable === null;
+    const isOverridden = acceptsLoss && this.isUnsynchronized && this.durable === null;
     // The members of a durable group know each other's addresses themselves.
     const addressError =
       this.durable === null && this.isUnreachableForOthers
@@ -196,7 +196,7 @@ export class Replica extends ServerInstance {
       name: this.name,
       runId: toLowerAscii(this.runId),
       priority: isOverridden ? DEFAULT_PRIORITY : this.priority,
-      isUnsynchronised: this.isUnsynchronised && !isOverridden,
+      isUnsynchronized: this.isUnsynchronized && !isOverridden,
       historyProblem: this.historyProblem(acceptsLoss),
       isInPreferredZone: this.zone !== '' && this.zone === settings.preferredZone,
       offset: this.offset,

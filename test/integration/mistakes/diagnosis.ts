@@ -1,4 +1,4 @@
-/** Makes a mistake of the catalogue with real processes, and compares each claim of `vedette status` with what these processes do. */
+/** Makes a mistake of the catalog with real processes, and compares each claim of `vedette status` with what these processes do. */
 import { test } from 'vitest';
 import { leadCauseOf } from '../../../src/operations/monitoring/status-headline.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
@@ -6,7 +6,7 @@ import { addressOf, vedette } from '../../support/monitoring.js';
 import { oracleEngine } from '../../support/oracles.js';
 import { printed } from '../../support/printed-status.js';
 import { flawsOfWording } from '../../support/status-wording.js';
-import { MISTAKES, type Mistake } from './catalogue.js';
+import { MISTAKES, type Mistake } from './catalog.js';
 import { Deployment } from './deployment.js';
 
 const SETTLING = { timeout: 30_000, interval: 1000 };

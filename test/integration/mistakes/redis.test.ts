@@ -1,4 +1,4 @@
-/** The whole catalogue of mistakes with Redis 8.8. */
+/** The whole catalog of mistakes with Redis 8.8. */
 import { testMistakes } from './diagnosis.js';
 
 testMistakes('redis8');

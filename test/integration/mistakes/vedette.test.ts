@@ -1,4 +1,4 @@
-/** The whole catalogue of mistakes with Vedette. */
+/** The whole catalog of mistakes with Vedette. */
 import { testMistakes } from './diagnosis.js';
 
 testMistakes('vedette');

@@ -1,6 +1,6 @@
 /**
  * A burst is up to 16 faults within a few round trips, at the bare servers of a durable group. They interrupt elections,
- * synchronisations and changes of members, which the few faults of a simulated run seldom do.
+ * synchronizations and changes of members, which the few faults of a simulated run seldom do.
  */
 import * as fc from 'fast-check';
 

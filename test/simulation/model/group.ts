@@ -240,7 +240,7 @@ export class Group {
     const server = wholeServer(before, promised, record!, stream);
     if (delivery === 'saves') server.file = null;
     else if (before.record !== record) server.file ??= { promised: before.promised, record: before.record };
-    // A full synchronisation replaces the log.
+    // A full synchronization replaces the log.
     if (!stream.startsWith(before.stream)) {
       server.writtenOffset = server.syncedOffset = stream.length;
       server.stoppedAt = null;

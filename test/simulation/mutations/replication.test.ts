@@ -27,7 +27,7 @@ function amidChanges<Kind extends Plan>(plan: Kind): Kind {
 
 testMutations([
   {
-    name: 'a partial resynchronisation leaves out what the replica has missed',
+    name: 'a partial resynchronization leaves out what the replica has missed',
     apply: () =>
       patch(
         History,

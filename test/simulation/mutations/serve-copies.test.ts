@@ -1,4 +1,4 @@
-/** Deliberate faults in the judgement of which copies of a `vedette serve` group have all writes. */
+/** Deliberate faults in the judgment of which copies of a `vedette serve` group have all writes. */
 import { DurabilityClaims } from '../../../src/failover/durable/durability-claim.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { Poller } from '../../../src/failover/durable/member-poll.js';

@@ -11,7 +11,7 @@ import { digestOfLasting } from './dataset-digest.js';
 
 interface ShutdownRequest extends ShutdownOptions {
   /** Whether the server has been a replica without a link since the final work began. It may have been a master at first. */
-  wasSynchronising: boolean;
+  wasSynchronizing: boolean;
   /** The settings when the shutdown's final work began. A change during that work has no effect on it. */
   readonly hadSavePoints: boolean;
   readonly hadLog: boolean;
@@ -31,10 +31,10 @@ export function checkCleanShutdown(scene: Scene): void {
     if (dataService === null) return;
     const report = (options: ShutdownOptions): void => {
       const { save, appendonly } = dataService.server.config.values;
-      const wasSynchronising = dataService.replication.role?.link.isUp === false;
+      const wasSynchronizing = dataService.replication.role?.link.isUp === false;
       shutdownRequests.set(name, {
         ...options,
-        wasSynchronising,
+        wasSynchronizing,
         hadSavePoints: save.length > 0,
         hadLog: appendonly,
       });
@@ -44,7 +44,7 @@ export function checkCleanShutdown(scene: Scene): void {
   scene.on('turn', ({ name }, { replication }) => {
     const shutdownRequest = shutdownRequests.get(name);
     if (shutdownRequest !== undefined && replication.role?.link.isUp === false)
-      shutdownRequest.wasSynchronising = true;
+      shutdownRequest.wasSynchronizing = true;
   });
   scene.on('ending', ({ name, dataService }, how) => {
     expected.delete(name);
@@ -72,12 +72,12 @@ export function checkCleanShutdown(scene: Scene): void {
 
 function keepsDataset(
   { server, persistence }: DataService,
-  { force, save, wasSynchronising, hadSavePoints, hadLog }: ShutdownRequest,
+  { force, save, wasSynchronizing, hadSavePoints, hadLog }: ShutdownRequest,
 ): boolean {
   const { config, persistenceStatus } = server;
   if (force || persistenceStatus.loading !== null || config.values.appendonly !== hadLog) return false;
   // A snapshot that arrives during the last fsync comes too late. The former AOF stays, as if the server had exited immediately.
-  if (wasSynchronising && config.values.appendonly && !persistence.aof.isComplete) return false;
+  if (wasSynchronizing && config.values.appendonly && !persistence.aof.isComplete) return false;
   // As in Redis, a log that cannot be written does not stop a shutdown.
   if (config.values.appendonly) return persistenceStatus.aofLastWriteOk;
   return save === 'save' || (save === 'default' && hadSavePoints);

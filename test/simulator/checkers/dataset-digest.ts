@@ -124,7 +124,7 @@ class FastHashing extends NodeHashing {
   }
 }
 
-/** The finaliser of MurmurHash3: each input bit changes half of the output bits on average. */
+/** The finalizer of MurmurHash3: each input bit changes half of the output bits on average. */
 function mixBits(bits: number): number {
   let mixed = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
   mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);

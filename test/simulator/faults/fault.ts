@@ -28,7 +28,7 @@ export const SNAPSHOTTING = '@snapshotting';
 /** Stands for the server that has begun the latest rewind. */
 export const REWINDING = '@rewinding';
 /** Stands for a replica whose link to its master is not up. */
-export const SYNCHRONISING = '@synchronising';
+export const SYNCHRONIZING = '@synchronizing';
 /** With `--shards` these stand for the machines at the two ends of the latest slot move. */
 export const MOVE_SOURCE = '@move-source';
 export const MOVE_TARGET = '@move-target';
@@ -192,7 +192,7 @@ export type FaultDetail =
     }
   /** No fsync returns on the target's disk. With `path`, only for paths that contain this text. */
   | { readonly kind: 'disk-hang'; readonly target: string; readonly path?: string }
-  /** A replica needs a full synchronisation, and cannot read the snapshots that it has stored. So it loses its dataset. */
+  /** A replica needs a full synchronization, and cannot read the snapshots that it has stored. So it loses its dataset. */
   | { readonly kind: 'failed-load'; readonly target: string }
   /** The target's configuration files are mount points, so a rename onto them fails. */
   | { readonly kind: 'mount'; readonly target: string }

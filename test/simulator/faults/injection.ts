@@ -359,7 +359,7 @@ export class Injection {
   }
 
   /**
-   * A durable group without a spare server recognises an empty successor only by its address. If addresses change or are
+   * A durable group without a spare server recognizes an empty successor only by its address. If addresses change or are
    * shared, the operator would have to accept a loss.
    */
   private isReplaceable(member: SimulatedMember): boolean {

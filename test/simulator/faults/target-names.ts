@@ -14,7 +14,7 @@ import {
   REPLICAS,
   REWINDING,
   SNAPSHOTTING,
-  SYNCHRONISING,
+  SYNCHRONIZING,
 } from './fault.js';
 
 export class TargetNames {
@@ -53,8 +53,8 @@ export class TargetNames {
         return this.move?.source ?? this.nameOf(MASTER);
       case MOVE_TARGET:
         return this.move?.target ?? this.nameOf(MASTER);
-      case SYNCHRONISING:
-        return this.synchronising() ?? this.nameOf(ACTIVE_MASTER);
+      case SYNCHRONIZING:
+        return this.synchronizing() ?? this.nameOf(ACTIVE_MASTER);
       default:
         return target;
     }
@@ -86,7 +86,7 @@ export class TargetNames {
       .filter((name) => name !== master);
   }
 
-  private synchronising(): string | undefined {
+  private synchronizing(): string | undefined {
     return this.scene.dataServers.find(({ service }) => service.replication.role?.link.isUp === false)?.member
       .name;
   }

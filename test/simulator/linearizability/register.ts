@@ -53,7 +53,7 @@ export function findRegisterProblem(operations: readonly Operation[]): string | 
 
 /**
  * Finds two groups that must come before each other. One of them is always spread out: a member was complete before
- * another member was sent. Such groups cannot overlap, so sorted by time only neighbours have to be compared, and for
+ * another member was sent. Such groups cannot overlap, so sorted by time only neighbors have to be compared, and for
  * each other group only the last spread one that began before it.
  */
 function findConflict(groups: readonly Group[]): string | null {

@@ -81,7 +81,7 @@ export function countCoverage(scene: Scene): Coverage {
   scene.on('rewinding', () => count('logs cut or left unloaded'));
   scene.on('acknowledged', () => count('writes acknowledged'));
   scene.on('waited', (_write, replicas) => count(replicas > 0 ? 'WAIT fulfilled' : 'WAIT timed out'));
-  countSynchronisations(scene, count);
+  countSynchronizations(scene, count);
   countSlotMoves(scene, count);
   countOperatorsWork(scene, count);
   return coverage;
@@ -118,14 +118,14 @@ function countOperatorsWork(scene: Scene, count: (name: string) => void): void {
     const report = (): void => {
       if (persistence.snapshots.isRunning || persistence.saving.isRunning)
         count('shutdowns during a snapshot');
-      if ((replication.role?.progress ?? null) !== null) count('shutdowns during a synchronisation');
+      if ((replication.role?.progress ?? null) !== null) count('shutdowns during a synchronization');
     };
     server.shutdown.addParticipant({ report });
   });
 }
 
-/** Servers count resynchronisations themselves. The counts of a process are added when it ends. */
-function countSynchronisations(scene: Scene, count: (name: string, by: number) => void): void {
+/** Servers count resynchronizations themselves. The counts of a process are added when it ends. */
+function countSynchronizations(scene: Scene, count: (name: string, by: number) => void): void {
   const add = (member: Parameters<Parameters<typeof scene.on<'composed'>>[1]>[0]): void => {
     const statistics = member.dataService?.server.statistics;
     if (statistics === undefined) return;

@@ -27,7 +27,7 @@ export class DataLosses {
   private readonly expectedEnds: { readonly name: string; readonly holds: () => boolean }[] = [];
   /** Lost servers whose former address is gone. The group may still count the former server. */
   private readonly withGoneAddress = new Set<string>();
-  /** Empty machines in a group without a spare server. The group recognises them only by the address of the lost ones. */
+  /** Empty machines in a group without a spare server. The group recognizes them only by the address of the lost ones. */
   private readonly neededAtAddress = new Set<string>();
   /** Servers that an outage stops, and whose logs have every write that they have confirmed. */
   private readonly inSafeOutage = new Set<string>();

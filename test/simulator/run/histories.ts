@@ -230,7 +230,7 @@ export class Histories {
   ): History {
     const known = this.histories.get(replid);
     if (known !== undefined) {
-      // A resynchronised replica names no parent history; a promoted one does.
+      // A resynchronized replica names no parent history; a promoted one does.
       if (known.parent !== null || parent === null) return known;
     }
     const history: History = {

@@ -1,6 +1,6 @@
 /**
  * A trial is a single fault in a healthy topology. Clients must be able to write while the fault lasts. This file decides when a topology
- * guarantees that, and recognises the writes.
+ * guarantees that, and recognizes the writes.
  */
 import type { Fault } from '../faults/fault.js';
 import { groupOf } from '../plan/server-names.js';

@@ -389,7 +389,7 @@ export const scenarios: readonly Scenario[] = [
     ),
   },
   {
-    name: 'a new master fails before the other replica has synchronised with it',
+    name: 'a new master fails before the other replica has synchronized with it',
     story:
       "A master hangs, and one of its two replicas takes over and hangs as well. The other replica has not reached the new master yet, but it has the first master's data and takes over with them.",
     plan: clusterScenario(
@@ -407,13 +407,13 @@ export const scenarios: readonly Scenario[] = [
   {
     name: 'a replica still has the data of another shard',
     story:
-      "A replica is assigned to another master, which dies before they have synchronised. The replica has more data, but those of another shard. The master's own replica must take over.",
+      "A replica is assigned to another master, which dies before they have synchronized. The replica has more data, but those of another shard. The master's own replica must take over.",
     plan: clusterScenario('data-of-another-shard', REPLICA_MOVES, { validityFactor: 0 }),
   },
   {
     name: 'a replica still has the data of another sentinel group',
     story:
-      "A replica of another master is assigned to the group, whose master dies before they have synchronised. The replica has more data, but not the group's, so it must not be promoted.",
+      "A replica of another master is assigned to the group, whose master dies before they have synchronized. The replica has more data, but not the group's, so it must not be promoted.",
     plan: otherGroupScenario('data-of-another-group'),
   },
   {

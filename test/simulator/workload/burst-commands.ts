@@ -1,5 +1,5 @@
 /**
- * The commands of a connection of burst-client.ts. Each reply has a type or a value that tells it from those of its neighbours.
+ * The commands of a connection of burst-client.ts. Each reply has a type or a value that tells it from those of its neighbors.
  *
  * Reads and writes use the connection's list, as in pipelining-client.ts. The others change no data: the proxy answers them itself,
  * they get no reply, or they end its session, so they are the commands that the two ends might count differently.

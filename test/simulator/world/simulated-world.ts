@@ -1,6 +1,6 @@
 /**
  * Servers and sentinels on virtual machines, addressed by name: the product's code on a virtual network with virtual
- * disks and clocks. The simulator and the unit tests of timed behaviour use it.
+ * disks and clocks. The simulator and the unit tests of timed behavior use it.
  *
  * The caller chooses the members, the faults and the checks. Network faults go through {@link VirtualWorld.network},
  * disk faults through `virtualWorld.host(name).disk.faults`.

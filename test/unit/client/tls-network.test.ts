@@ -31,10 +31,10 @@ afterEach(() => {
   for (const listener of listeners.splice(0)) listener.close();
 });
 
-type Behaviour = 'answers' | 'answers only plain text' | 'closes';
+type Behavior = 'answers' | 'answers only plain text' | 'closes';
 
 /** A server that answers PONG to every command. @param tls null for a plain server */
-async function serve(tls: TlsServerSettings | null, behaviour: Behaviour = 'answers'): Promise<HostAndPort> {
+async function serve(tls: TlsServerSettings | null, behavior: Behavior = 'answers'): Promise<HostAndPort> {
   const secured = tls === null ? {} : { tls: { settings: () => tls, onFailure: () => undefined } };
   const listener = await new Promise<Listener>((resolve, reject) => {
     platform.network.listen(
@@ -44,8 +44,8 @@ async function serve(tls: TlsServerSettings | null, behaviour: Behaviour = 'answ
         connection.handler = {
           onConnect: () => undefined,
           onData: (chunk) => {
-            if (behaviour === 'closes') connection.end();
-            else if (behaviour === 'answers' || chunk.toString() === 'PING\r\n') {
+            if (behavior === 'closes') connection.end();
+            else if (behavior === 'answers' || chunk.toString() === 'PING\r\n') {
               connection.write(Buffer.from('+PONG\r\n'));
             }
           },

@@ -150,6 +150,6 @@ describe('a replica that cannot start an election', () => {
     cluster.kill('m1');
     cluster.advance(10_000);
     expect(cluster.winners().size).toBe(0);
-    expect(cluster.cluster('late').actions.reasonNotFailingOver).toContain('never synchronised');
+    expect(cluster.cluster('late').actions.reasonNotFailingOver).toContain('never synchronized');
   });
 });

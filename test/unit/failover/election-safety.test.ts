@@ -1,4 +1,4 @@
-/** Safety of elections under any behaviour of network and disks. */
+/** Safety of elections under any behavior of network and disks. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ElectionGroup } from './election-group.js';

@@ -1,4 +1,4 @@
-/** Members of `vedette serve` that are far apart. Their answers take longer than the timeouts that suit one data centre. */
+/** Members of `vedette serve` that are far apart. Their answers take longer than the timeouts that suit one data center. */
 import { expect, test } from 'vitest';
 import { ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';

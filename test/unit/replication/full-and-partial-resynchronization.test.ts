@@ -1,4 +1,4 @@
-/** Full and partial resynchronisation between servers, with both sides running. */
+/** Full and partial resynchronization between servers, with both sides running. */
 import { describe, expect, it } from 'vitest';
 import { ABSENT_PORTS } from '../../../src/engine/server/ports.js';
 import {
@@ -24,7 +24,7 @@ function syncCounts(master: ReplicatedServer): { full: number; partial: number; 
   return { full: syncFull, partial: syncPartialOk, refused: syncPartialError };
 }
 
-describe('full resynchronisation', () => {
+describe('full resynchronization', () => {
   const ways = ['yes', 'no'].flatMap((diskless) =>
     ['disabled', 'on-empty-db', 'swapdb'].map((load) => ({ diskless, load })),
   );
@@ -126,7 +126,7 @@ describe('full resynchronisation', () => {
   });
 });
 
-describe('partial resynchronisation', () => {
+describe('partial resynchronization', () => {
   it('follows at once after the connection has broken', () => {
     const world = new ReplicationWorld();
     const [master, replica] = [world.start('master'), world.start('replica')];
@@ -300,7 +300,7 @@ describe('a chain of replicas', () => {
     expect(syncCounts(b)).toMatchObject({ full: 1, partial: 1 });
   });
 
-  it('is synchronised only while its first replica has a master', () => {
+  it('is synchronized only while its first replica has a master', () => {
     const world = new ReplicationWorld();
     const [b, c] = [world.start('b'), world.start('c')];
     b.call('REPLICAOF', '10.99.99.99', PORT);

@@ -1,4 +1,4 @@
-/** A full resynchronisation whose writes exceed the output limit of replicas. */
+/** A full resynchronization whose writes exceed the output limit of replicas. */
 import { describe, expect, it } from 'vitest';
 import { Channel, ChannelSplitter, frameHeader } from '../../../src/replication/interleaved-full-sync.js';
 import { PORT, ReplicationWorld, type ReplicatedServer } from '../../support/replication-world.js';

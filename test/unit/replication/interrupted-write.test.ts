@@ -42,11 +42,11 @@ function pairWithHalf(steps: string[], error?: Error) {
   const { world, master, replica } = pair;
   registerHalf(master.withScripting().server, steps, error);
   const digestOf = (server: ReplicatedServer): unknown => server.call('DEBUG', 'DIGEST');
-  const expectSameData = (fullSynchronisations: number): void => {
+  const expectSameData = (fullSynchronizations: number): void => {
     master.call('SET', 'later', 1);
     world.settle(master, replica);
     expect(digestOf(replica)).toBe(digestOf(master));
-    expect(master.server.statistics.syncFull).toBe(fullSynchronisations);
+    expect(master.server.statistics.syncFull).toBe(fullSynchronizations);
   };
   return { ...pair, expectSameData };
 }

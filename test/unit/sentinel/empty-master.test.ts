@@ -198,7 +198,7 @@ it('a replica that restarts with its log goes on following the master that has s
   expect(group.has('+empty-master')).toBe(false);
 });
 
-describe('a replica that has never synchronised', () => {
+describe('a replica that has never synchronized', () => {
   function withNewReplica(prepare: (group: SentinelWorld) => void): SentinelWorld {
     const group = new SentinelWorld();
     group.startServer('server-1', null, ['appendonly yes', 'repl-diskless-sync-delay 600']);

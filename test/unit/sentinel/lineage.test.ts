@@ -14,7 +14,7 @@ function twoGroups(guards = 'yes'): SentinelWorld {
   return group;
 }
 
-/** Orders the stranger to follow the group's master. All sentinels know it before its synchronisation begins. */
+/** Orders the stranger to follow the group's master. All sentinels know it before its synchronization begins. */
 function give(group: SentinelWorld): void {
   group.call('server-1', 'CONFIG', 'SET', 'repl-diskless-sync-delay', 60);
   group.call('stranger', 'REPLICAOF', group.address('server-1'), SERVER_PORT);
@@ -28,7 +28,7 @@ function give(group: SentinelWorld): void {
   );
 }
 
-describe('a replica from another group that has not synchronised', () => {
+describe('a replica from another group that has not synchronized', () => {
   it.each(['yes', 'no'])('it is not preferred to the replica that has the data (guards: %s)', (guards) => {
     const group = twoGroups(guards);
     give(group);
@@ -64,7 +64,7 @@ describe('a replica from another group that has not synchronised', () => {
   });
 });
 
-describe('a replica whose new master died before their synchronisation', () => {
+describe('a replica whose new master died before their synchronization', () => {
   it('it is promoted with the data of the former master', () => {
     const group = SentinelWorld.of(3, 3);
     group.call('server-1', 'SET', 'key', 'value');

@@ -1,4 +1,4 @@
-/** The simulator's judgement of client histories: handmade ones, and random ones against a search of all orders. */
+/** The simulator's judgment of client histories: handmade ones, and random ones against a search of all orders. */
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
 import { findListProblem } from '../../simulator/linearizability/list.js';
@@ -134,7 +134,7 @@ describe('a history is refused if', () => {
   });
 });
 
-describe('a search of all orders gives the same judgement', () => {
+describe('a search of all orders gives the same judgment', () => {
   const HISTORIES = 4000;
 
   function randomHistory(random: SeededRandom, kind: 'set' | 'append'): Operation[] {

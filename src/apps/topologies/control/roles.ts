@@ -9,7 +9,7 @@ export interface Roles {
   master(key: string): Promise<Member>;
   masters(): Promise<readonly Member[]>;
   replicasOf(master: Member): Promise<readonly Member[]>;
-  /** Records the current masters, to recognise the next failover. */
+  /** Records the current masters, to recognize the next failover. */
   recordMasters(): Promise<void>;
   /** The working master that has replaced a recorded one, or the reason why there is none. */
   successor(): Promise<Member | string>;

@@ -1,4 +1,4 @@
-/** Three members of `vedette serve` on neighbouring ports of this machine, and a proxy that no fault hits. */
+/** Three members of `vedette serve` on neighboring ports of this machine, and a proxy that no fault hits. */
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import { ClientConnection } from '../../../client/connection.js';
 import { isError } from '../../../base/platform/is-error.js';

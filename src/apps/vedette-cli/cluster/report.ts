@@ -1,10 +1,10 @@
-/** The output of the cluster manager, with redis-cli's texts and colours, which scripts parse. */
+/** The output of the cluster manager, with redis-cli's texts and colors, which scripts parse. */
 import type { Terminal } from '../../../base/platform/terminal.js';
 
 const STYLES = { info: '29;1', warning: '33;1', error: '31;1', ok: '32;1' } as const;
 
 export class Report {
-  /** @param hasColor redis-cli decides this from TERM alone and also writes colours into a pipe */
+  /** @param hasColor redis-cli decides this from TERM alone and also writes colors into a pipe */
   constructor(
     private readonly terminal: Terminal,
     private readonly hasColor: boolean,

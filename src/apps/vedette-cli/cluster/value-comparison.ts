@@ -17,10 +17,10 @@ export async function findDifferentValues(
 ): Promise<string[]> {
   const nodes = [source, target];
   const digests = await Promise.all(nodes.map((node) => digestsOf(node, keys)));
-  // DEBUG is disabled by default. Equal serialisations also mean equal values.
+  // DEBUG is disabled by default. Equal serializations also mean equal values.
   const [here, there] = digests.every((list) => list !== null)
     ? digests
-    : await Promise.all(nodes.map((node) => Promise.all(keys.map((key) => serialisation(node, key)))));
+    : await Promise.all(nodes.map((node) => Promise.all(keys.map((key) => serialization(node, key)))));
   return keys.filter((_, index) => {
     const [one, other] = [here[index], there[index]];
     return one !== null && other !== null && one !== other;
@@ -34,7 +34,7 @@ async function digestsOf(node: ComparedNode, keys: readonly string[]): Promise<(
   return digests.map((digest) => (digest === DIGEST_OF_NOTHING ? null : String(digest)));
 }
 
-async function serialisation(node: ComparedNode, key: string): Promise<string | null> {
+async function serialization(node: ComparedNode, key: string): Promise<string | null> {
   // A node that is importing the slot needs ASKING. The other node ignores it.
   const [, dump] = await Promise.all([node.request('ASKING'), node.request('DUMP', key)]);
   return dumpOf(node, dump);

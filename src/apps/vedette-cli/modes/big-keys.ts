@@ -68,7 +68,7 @@ class BigKeys {
       await this.inspect(server, keys);
       if (options.intervalMs > 0 && ++scans % PAUSE_EVERY_SCANS === 0) await server.pause(options.intervalMs);
     }
-    this.summarise(walk.isCancelled);
+    this.summarize(walk.isCanceled);
     server.close();
     return 0;
   }
@@ -139,7 +139,7 @@ class BigKeys {
     return this.samples === null ? unit : 'bytes';
   }
 
-  private summarise(isCancelled: boolean): void {
+  private summarize(isCanceled: boolean): void {
     const { sampled, nameBytes } = this;
     const types = [...this.types.values()];
     const largest = types
@@ -155,7 +155,7 @@ class BigKeys {
       return `${count} ${name}s with ${totalSize} ${this.unitOf(type)} (${share} of keys, avg size ${average})\n`;
     });
     this.context.terminal.write(
-      `\n-------- summary -------\n\n${isCancelled ? `${this.progress} ` : ''}` +
+      `\n-------- summary -------\n\n${isCanceled ? `${this.progress} ` : ''}` +
         `Sampled ${sampled} keys in the keyspace!\n` +
         `Total key length in bytes is ${nameBytes} (avg len ${twoDecimals(sampled === 0 ? 0 : nameBytes / sampled)})\n\n` +
         `${largest.join('')}\n${totals.join('')}`,

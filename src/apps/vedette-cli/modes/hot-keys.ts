@@ -39,7 +39,7 @@ export const hotKeys: Mode = async (context) => {
   const found = ranking.hottestFirst
     .map(({ key, uses }) => `hot key found with counter: ${uses}\tkeyname: ${key}\n`)
     .join('');
-  const prefix = walk.isCancelled ? `${progress} ` : '';
+  const prefix = walk.isCanceled ? `${progress} ` : '';
   terminal.write(`\n-------- summary -------\n\n${prefix}Sampled ${sampled} keys in the keyspace!\n${found}`);
   server.close();
   return 0;

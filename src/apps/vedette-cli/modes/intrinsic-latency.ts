@@ -11,8 +11,8 @@ export function intrinsicLatency({ platform, terminal, options }: ModeContext): 
   const { clock, timers, processes } = platform;
   const durationMs = options.modes.intrinsicSeconds * 1000;
   const endMs = clock.monotonicMs() + durationMs;
-  let [runs, maxMicroseconds, isCancelled] = [0, 0, false];
-  const stopListening = processes.onSignal('SIGINT', () => (isCancelled = true));
+  let [runs, maxMicroseconds, isCanceled] = [0, 0, false];
+  const stopListening = processes.onSignal('SIGINT', () => (isCanceled = true));
 
   /** Returns true at the end of the measurement. */
   const measure = (): boolean => {
@@ -28,7 +28,7 @@ export function intrinsicLatency({ platform, terminal, options }: ModeContext): 
       }
       if (nowMs > endMs) return true;
     }
-    return isCancelled;
+    return isCanceled;
   };
 
   return new Promise((resolve) => {

@@ -6,7 +6,7 @@ import type { ModeConnection } from './mode-connection.js';
 
 export class KeyspaceWalk {
   /** True after Ctrl-C. */
-  isCancelled = false;
+  isCanceled = false;
   private cursor: string | null = '0';
   private readonly stopListening: () => void;
 
@@ -14,12 +14,12 @@ export class KeyspaceWalk {
     private readonly context: ModeContext,
     private readonly server: ModeConnection,
   ) {
-    this.stopListening = context.platform.processes.onSignal('SIGINT', () => (this.isCancelled = true));
+    this.stopListening = context.platform.processes.onSignal('SIGINT', () => (this.isCanceled = true));
   }
 
   /** Returns the next keys, possibly none; null at the end. @throws CliError when the server returns an error */
   async next(): Promise<readonly string[] | null> {
-    if (this.cursor === null || this.isCancelled) {
+    if (this.cursor === null || this.isCanceled) {
       this.stopListening();
       return null;
     }

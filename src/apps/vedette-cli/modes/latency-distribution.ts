@@ -1,4 +1,4 @@
-/** `--latency-dist`: prints the latencies of PING as one line of coloured characters per second. */
+/** `--latency-dist`: prints the latencies of PING as one line of colored characters per second. */
 import { supportsEscapeCodes } from '../../../base/platform/terminal.js';
 import type { Mode } from './mode.js';
 import { ModeConnection } from './mode-connection.js';
@@ -7,9 +7,9 @@ import { SAMPLE_EVERY_MS } from './latency.js';
 const DEFAULT_INTERVAL_MS = 1000;
 const LEGEND_EVERY_LINES = 20;
 
-/** Colours of a 256-colour terminal, from none of the samples to all of them. */
-const COLOURS = [0, 233, 234, 235, 237, 239, 241, 243, 245, 247, 144, 143, 142, 184, 226, 214, 208, 202, 196];
-const GREYS = [0, 233, 234, 235, 237, 239, 241, 243, 245, 247, 249, 251, 253];
+/** Colors of a 256-color terminal, from none of the samples to all of them. */
+const COLORS = [0, 233, 234, 235, 237, 239, 241, 243, 245, 247, 144, 143, 142, 184, 226, 214, 208, 202, 196];
+const GRAYS = [0, 233, 234, 235, 237, 239, 241, 243, 245, 247, 249, 251, 253];
 
 /** The upper limit of each bucket in milliseconds and its character. The limits are almost logarithmic. */
 const BUCKETS: readonly (readonly [maxMs: number, character: string])[] = [
@@ -25,8 +25,8 @@ const RESET = '\x1b[0m\n';
 export const latencyDistribution: Mode = async (context) => {
   const { terminal, options, platform } = context;
   const isPlain = !supportsEscapeCodes(terminal, platform.processes.environment);
-  const colours = options.modes.isMonochrome ? GREYS : COLOURS;
-  const palette = isPlain ? null : colours;
+  const colors = options.modes.isMonochrome ? GRAYS : COLORS;
+  const palette = isPlain ? null : colors;
   const intervalMs = options.intervalMs || DEFAULT_INTERVAL_MS;
   const server = await ModeConnection.connect(context);
   let spectrum = new LatencySpectrum();
@@ -56,7 +56,7 @@ export class LatencySpectrum {
     this.total++;
   }
 
-  /** The colour of a bucket shows its share of the samples. Without colours, empty buckets are blank. */
+  /** The color of a bucket shows its share of the samples. Without colors, empty buckets are blank. */
   text(palette: readonly number[] | null): string {
     if (palette === null) {
       return `${BUCKETS.map(([, character], index) => (this.counts[index]! > 0 ? character : ' ')).join('')}\n`;
@@ -70,7 +70,7 @@ export class LatencySpectrum {
 }
 
 function legend(palette: readonly number[] | null): string {
-  const shares = palette?.map((colour) => `\x1b[48;5;${colour}m `).join('');
+  const shares = palette?.map((color) => `\x1b[48;5;${color}m `).join('');
   return (
     RULE +
     '. - * #          .01 .125 .25 .5 milliseconds\n' +

@@ -28,11 +28,11 @@ export async function findEngines(
         : { name: 'stock', engine, product: await productOf(platform, engine) },
     ),
   );
-  return labelled(engines);
+  return labeled(engines);
 }
 
 /** Gives the stock engines labels, unless Redis is the only one. Two builds of one version get numbers. */
-function labelled(engines: readonly NamedEngine[]): NamedEngine[] {
+function labeled(engines: readonly NamedEngine[]): NamedEngine[] {
   const products = engines.flatMap(({ product }) => product ?? []);
   if (products.length === 1 && products[0].name === 'Redis') return [...engines];
   const titleOf = ({ name, version }: Product): string => `${name} ${version}`;

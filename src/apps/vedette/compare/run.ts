@@ -25,7 +25,7 @@ import { watchInterruption } from './trial/interruption.js';
 import type { OpenLoad, TrialContext } from './trial/load.js';
 import { runTrial, UnprovenFault } from './trial/trial.js';
 import { whyUnproven } from './verdict/fault-proof.js';
-import { analyse } from './verdict/trial-analysis.js';
+import { analyze } from './verdict/trial-analysis.js';
 import { BuiltInWorkload } from './workload/built-in-workload.js';
 
 /** The attempts at one trial whose fault does not happen as intended. */
@@ -86,7 +86,7 @@ async function addTrial(
     try {
       const { observation, version } = await runTrial(plan, openLoad);
       cell.version = version;
-      const result = analyse(observation);
+      const result = analyze(observation);
       const doubt = whyUnproven(cell.column, observation, result);
       if (doubt !== null) throw new UnprovenFault(doubt);
       return void cell.trials.push(result);

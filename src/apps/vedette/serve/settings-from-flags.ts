@@ -167,11 +167,11 @@ export function memberSettings(
   const { host } = addressOf(self, 'clients');
   const isHere = (other: string): boolean =>
     other === host || (isLoopbackHost(other) && isLoopbackHost(host));
-  const neighbours = dataMembers(access.list).filter((name) => isHere(addressOf(name, 'clients').host));
+  const neighbors = dataMembers(access.list).filter((name) => isHere(addressOf(name, 'clients').host));
   const backupBytes = flags.backup === undefined ? 0 : BACKUP_BYTES;
   const serverCount =
     flags.shards === undefined ? 1 : Math.ceil((SHARD_SIZE * flags.shards) / access.list.names.length);
-  const shareBytes = (platform.memory.limitBytes() - backupBytes) / Math.max(1, neighbours.length);
+  const shareBytes = (platform.memory.limitBytes() - backupBytes) / Math.max(1, neighbors.length);
   const budget = memoryBudget(shareBytes, serverCount);
   return {
     ...access,

@@ -16,7 +16,7 @@ function checkVersion(version: string): string | null {
 }
 
 export const processDirectives = {
-  // Not in Redis: the version for clients that choose their features by it. It changes no behaviour and no format.
+  // Not in Redis: the version for clients that choose their features by it. It changes no behavior and no format.
   'reported-redis-version': text({ default: REDIS_VERSION, check: checkVersion }),
   daemonize: yesNo(false, { immutable: true }),
   supervised: choice(['upstart', 'systemd', 'auto', 'no'], 'no', { immutable: true }),

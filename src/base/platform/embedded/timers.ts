@@ -42,7 +42,7 @@ export class EmbeddedTimers implements Timers {
 
 class OwnedTimer implements Timer {
   inner: Timer = DEAD;
-  private isCancelled = false;
+  private isCanceled = false;
   /** Whether the callback waits because the process is stopped. Further calls are dropped meanwhile. */
   private isWaiting = false;
 
@@ -60,14 +60,14 @@ class OwnedTimer implements Timer {
     this.isWaiting = true;
     this.owner.run(() => {
       this.isWaiting = false;
-      if (this.isCancelled) return;
+      if (this.isCanceled) return;
       if (this.isOneShot) this.pending.delete(this);
       this.callback();
     });
   }
 
   cancel(): void {
-    this.isCancelled = true;
+    this.isCanceled = true;
     this.inner.cancel();
     this.pending.delete(this);
   }

@@ -1,4 +1,4 @@
-/** Recognises the one kind of fake timers under which no socket works. */
+/** Recognizes the one kind of fake timers under which no socket works. */
 import { runInThisContext } from 'node:vm';
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Looks up host names by the system's rules (/etc/hosts, search domains, nsswitch), so that no lookup waits for another.
  *
- * getaddrinfo blocks a thread and cannot be cancelled. In this process it would take one of the two threads that libuv gives to lookups,
+ * getaddrinfo blocks a thread and cannot be canceled. In this process it would take one of the two threads that libuv gives to lookups,
  * and an exit would wait for it. So it runs in child processes. Another one starts when all threads are busy.
  */
 import dns from 'node:dns';

@@ -109,7 +109,7 @@ class PipedLines implements LineSource {
   }
 }
 
-const GREY = '\x1b[90m';
+const GRAY = '\x1b[90m';
 const PLAIN = '\x1b[0m';
 const ERASE_TO_END = '\x1b[K';
 const SAVE_CURSOR = '\x1b7';
@@ -216,7 +216,7 @@ export class TerminalLines implements LineSource {
     const room = this.streams.stdout.columns - editor.getCursorPos().cols - 1;
     const shown = `${editor.line.endsWith(' ') ? '' : ' '}${hint}`.slice(0, Math.max(0, room));
     if (hint === '' || shown === '') return;
-    this.streams.stdout.write(SAVE_CURSOR + GREY + shown + PLAIN + RESTORE_CURSOR);
+    this.streams.stdout.write(SAVE_CURSOR + GRAY + shown + PLAIN + RESTORE_CURSOR);
     this.isHintShown = true;
   }
 

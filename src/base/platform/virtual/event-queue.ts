@@ -20,13 +20,13 @@ export interface ScheduledEvent<Owner> {
   readonly sequence: number;
   /** The process whose code runs. Null for actions of the network, a disk or a kernel. */
   readonly owner: Owner | null;
-  /** Null if the event was cancelled. */
+  /** Null if the event was canceled. */
   run: (() => void) | null;
   /** Maintained by the queue. False once the event was taken out. */
   isQueued: boolean;
 }
 
-/** Cancelled events stay in the queue until their time. If there are more than this, the queue removes them. */
+/** Canceled events stay in the queue until their time. If there are more than this, the queue removes them. */
 const COMPACTION_THRESHOLD = 1024;
 
 export class EventQueue<Owner> {
@@ -37,16 +37,16 @@ export class EventQueue<Owner> {
    * not pass through the heap.
    */
   private readonly now: ScheduledEvent<Owner>[] = [];
-  private cancelledCount = 0;
+  private canceledCount = 0;
 
   /**
    * @param drawTieBreak orders events of the same moment and phase; it must return the same number for the same event
    */
   constructor(private readonly drawTieBreak: (event: ScheduledEvent<Owner>) => number) {}
 
-  /** The number of events that are not cancelled. */
+  /** The number of events that are not canceled. */
   get length(): number {
-    return this.heap.length + this.now.length - this.cancelledCount;
+    return this.heap.length + this.now.length - this.canceledCount;
   }
 
   push(event: ScheduledEvent<Owner>): void {
@@ -69,8 +69,8 @@ export class EventQueue<Owner> {
     if (event.run === null) return;
     event.run = null;
     if (!event.isQueued) return;
-    this.cancelledCount++;
-    if (this.cancelledCount > COMPACTION_THRESHOLD && this.cancelledCount > this.heap.length / 2)
+    this.canceledCount++;
+    if (this.canceledCount > COMPACTION_THRESHOLD && this.canceledCount > this.heap.length / 2)
       this.compact();
   }
 
@@ -79,7 +79,7 @@ export class EventQueue<Owner> {
       const first = this.first();
       if (first === undefined || first.run !== null) return first ?? null;
       this.removeFirst(first);
-      this.cancelledCount--;
+      this.canceledCount--;
     }
   }
 
@@ -112,7 +112,7 @@ export class EventQueue<Owner> {
 
   private compact(): void {
     const alive = this.heap.filter((event) => event.run !== null);
-    this.cancelledCount -= this.heap.length - alive.length;
+    this.canceledCount -= this.heap.length - alive.length;
     this.heap = alive.sort((a, b) => (this.precedes(a, b) ? -1 : 1));
   }
 

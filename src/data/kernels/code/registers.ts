@@ -23,7 +23,7 @@ export function mergeRegisters(target: Int, source: Int, length: Int): void {
 
 /** The greater value for each of the four registers in the low 24 bits. */
 function greaterOfFour(a: Int, b: Int): Int {
-  // With its highest bit set, a register does not borrow from its neighbour.
+  // With its highest bit set, a register does not borrow from its neighbor.
   const lowBitsReach = ((a | HIGH_BITS) - (b & ~HIGH_BITS)) | 0;
   const different = a ^ b;
   const aReaches = (lowBitsReach ^ ((lowBitsReach ^ a) & different)) & HIGH_BITS;

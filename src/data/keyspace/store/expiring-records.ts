@@ -2,7 +2,7 @@
  * The records that have an expire time, in no particular order. Each record knows its position here, so a removal moves only the
  * last record. The eviction of volatile keys chooses among them.
  *
- * Sixteen neighbours form a group, which has a time that may be too early but is never later than any of their expire times.
+ * Sixteen neighbors form a group, which has a time that may be too early but is never later than any of their expire times.
  * Active expiry reads only the groups whose time has come. That costs half a byte for each key, and one comparison for each write.
  */
 import { EarliestExpiryTree } from './earliest-expiry-tree.js';

@@ -289,7 +289,7 @@ export class SlabMemory {
 
   /** A chunk for one block that is larger than a page. */
   private allocateChunk(sizeBytes: number): number {
-    // Ordinary chunks are recognised by their size.
+    // Ordinary chunks are recognized by their size.
     const chunk = this.reserve(roundedSize(sizeBytes) === CHUNK_BYTES ? CHUNK_BYTES + 8 : sizeBytes);
     this.usedBytes += this.bytes[chunk].length;
     return (chunk << CHUNK_BITS) | 0;

@@ -21,7 +21,7 @@ import type { Boundary } from './range-boundary.js';
 
 /** A node with this many slots is split. */
 export const SLOTS = 128;
-/** Two neighbours are joined when one has at most SPARSE slots in use and both together at most ROOMY. */
+/** Two neighbors are joined when one has at most SPARSE slots in use and both together at most ROOMY. */
 const SPARSE = SLOTS / 4;
 const ROOMY = (SLOTS * 3) / 4;
 /** A split at either end gives the new outer leaf this many slots. With one, alternating adds and pops would split each time. */
@@ -180,7 +180,7 @@ export class OrderStatisticTree {
     private generation = 0,
   ) {}
 
-  /** The address of the member at a rank. Neighbouring ranks take constant time. */
+  /** The address of the member at a rank. Neighboring ranks take constant time. */
   addressAt(rank: number): number {
     return this.leafAt(rank).addressAt(rank - this.leafRank);
   }
@@ -304,8 +304,8 @@ export class OrderStatisticTree {
       this.leafRank += node.rankOf(child);
       node = node.children[child];
     }
-    const isNeighbour = leaf !== null && (rank === leafRank - 1 || rank === leafRank + leaf.count);
-    this.walkedLeaves = isNeighbour ? this.walkedLeaves + 1 : 0;
+    const isNeighbor = leaf !== null && (rank === leafRank - 1 || rank === leafRank + leaf.count);
+    this.walkedLeaves = isNeighbor ? this.walkedLeaves + 1 : 0;
     // In a long range all members of a leaf are prefetched, so that their cache misses overlap.
     if (this.walkedLeaves > 1)
       for (let slot = 0; slot < node.count; slot++) this.entries.touch(node.addressAt(slot));
@@ -331,7 +331,7 @@ export class OrderStatisticTree {
     return boundary.follows(entries.bytesOf(address), entries.keyStart(address), entries.valueStart(address));
   }
 
-  /** Returns the new right neighbour of a node that was split. */
+  /** Returns the new right neighbor of a node that was split. */
   private insertBelow(
     node: Node,
     rank: number,
@@ -365,7 +365,7 @@ export class OrderStatisticTree {
     return this.adopt(branch, 0, right);
   }
 
-  /** Adds the new right neighbour of a child, if there is one. Returns the branch's own new right neighbour, if the branch had to split. */
+  /** Adds the new right neighbor of a child, if there is one. Returns the branch's own new right neighbor, if the branch had to split. */
   private adopt(branch: Node, child: number, right: Node | null): Node | null {
     if (right !== null) {
       branch.addChild(child + 1, right, branch.ends[child]);

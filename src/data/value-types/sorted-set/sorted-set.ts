@@ -80,7 +80,7 @@ export class SortedSet {
     return this;
   }
 
-  /** Goes to the member at a rank below `size`. Neighbouring ranks take constant time. */
+  /** Goes to the member at a rank below `size`. Neighboring ranks take constant time. */
   seek(rank: number): void {
     const { large } = this;
     if (large !== null) {

@@ -21,7 +21,7 @@ const DASH = 45;
 const ZERO = 48;
 
 const text = allocateBytes(2 * MAX_INTEGER_LENGTH + 1);
-/** The time with which `text` begins, and the position after its dash. Neighbouring ids often have the same time. */
+/** The time with which `text` begins, and the position after its dash. Neighboring ids often have the same time. */
 const formatted = { msHigh: 0, msLow: 0, sequenceStart: 0 };
 
 export class StreamId {

@@ -7,7 +7,7 @@ import { DENSE_BYTES } from './header.js';
 
 const GROUP_BYTES = 12;
 
-/** How often each pair of values occurs in neighbouring registers. Counting pairs halves the writes to memory. */
+/** How often each pair of values occurs in neighboring registers. Counting pairs halves the writes to memory. */
 const pairCounts = new Int32Array(64 * 64);
 
 export function registerAt(bytes: Buffer, start: number, index: number): number {

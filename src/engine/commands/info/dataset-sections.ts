@@ -199,7 +199,7 @@ function meanTtlMs({ table, expiringSize }: Database, nowMs: number): number {
   const samples = Math.min(expiringSize, TTL_SAMPLES);
   if (samples === 0) return 0;
   let sum = 0;
-  // Neighbouring keys were written at about the same time, so the samples are spread over all keys.
+  // Neighboring keys were written at about the same time, so the samples are spread over all keys.
   for (let i = 0; i < samples; i++)
     sum += Math.max(0, table.expireTimeAt(Math.floor(((i + 0.5) * expiringSize) / samples)) - nowMs);
   return Math.floor(sum / samples);

@@ -1,5 +1,5 @@
 /**
- * LCS: the longest common subsequence of two strings, by dynamic programming over their prefixes. Neighbours in a row of the table
+ * LCS: the longest common subsequence of two strings, by dynamic programming over their prefixes. Neighbors in a row of the table
  * differ by at most 1, so a cell is one bit, and an addition computes 32 of them (Crochemore and others, 2001).
  */
 import { TypeCode, type Value } from '../../../data/keyspace/value.js';

@@ -1,15 +1,15 @@
 /**
- * Takes a snapshot without a fork: it serialises the dataset of the moment at which it begins, in slices between
+ * Takes a snapshot without a fork: it serializes the dataset of the moment at which it begins, in slices between
  * requests.
  *
  * The invariant: every entry that existed at the beginning is written exactly once, with the value it had then. Each
  * entry has the number of the last snapshot that includes it. The walk writes the entries that do not have its own
- * number. Before an entry is changed or removed, the walk is called and serialises the old value. New entries get the
+ * number. Before an entry is changed or removed, the walk is called and serializes the old value. New entries get the
  * number of the current snapshot, so the walk skips them. Flushing or swapping databases replaces tables, and the
  * walk continues with the old ones.
  *
  * No call takes longer than a slice (about half a millisecond): a large collection is frozen, which is cheap, and
- * written piece by piece later. Old values that were serialised in advance are written before further entries, which
+ * written piece by piece later. Old values that were serialized in advance are written before further entries, which
  * limits the memory they take.
  *
  * The receiver may pause the walk. Old values wait in memory meanwhile.
@@ -61,7 +61,7 @@ interface Section {
   readonly table: KeyTable;
   readonly keys: number;
   readonly keysWithExpiry: number;
-  /** The keys that were neither written nor serialised in advance. */
+  /** The keys that were neither written nor serialized in advance. */
   unsavedKeys: number;
 }
 
@@ -81,7 +81,7 @@ const KEY_COST_BYTES = 32;
 const PAGE_COST_BYTES = 1024;
 
 export class SnapshotWalk implements SnapshotObserver {
-  /** All keys of the snapshot, and those written or serialised in advance so far, for INFO. */
+  /** All keys of the snapshot, and those written or serialized in advance so far, for INFO. */
   readonly totalKeys: number;
   processedKeys = 0;
   /** Memory of the values that were copied because they changed. It corresponds to copy-on-write after a fork. */
@@ -89,7 +89,7 @@ export class SnapshotWalk implements SnapshotObserver {
 
   private readonly output: RdbOutput;
   private readonly writer: RdbWriter;
-  /** Entries that were serialised in advance, before a change. They must not be written in the middle of a large entry. */
+  /** Entries that were serialized in advance, before a change. They must not be written in the middle of a large entry. */
   private readonly earlyOutput: RdbOutput;
   private readonly earlyWriter: RdbWriter;
   private readonly number: number;

@@ -118,7 +118,7 @@ function functionCommand(scripting: Scripting): CommandSpec {
         bind(list),
         ['nondeterministic_output_order'],
       ),
-      subcommand('dump', '', 2, ['noscript'], 'Serialises all libraries.', bind(dump)),
+      subcommand('dump', '', 2, ['noscript'], 'Serializes all libraries.', bind(dump)),
       subcommand(
         'restore',
         'serialized-value [policy<FLUSH|APPEND|REPLACE>]',
@@ -293,7 +293,7 @@ const help: CommandHandler = (client) =>
     ['STATS', 'Show the running function and the number of functions.'],
     ['KILL', 'End the function that is running.'],
     ['FLUSH [ASYNC|SYNC]', 'Remove all libraries.'],
-    ['DUMP', 'Serialise all libraries.'],
+    ['DUMP', 'Serialize all libraries.'],
     [
       'RESTORE <PAYLOAD> [FLUSH|APPEND|REPLACE]',
       'Load the libraries of a payload: replace all, add only new ones, or replace those of the same name.',

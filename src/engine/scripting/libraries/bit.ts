@@ -25,7 +25,7 @@ export function openBit(machine: Machine): void {
   machine.globals.set('bit', library);
 }
 
-/** A number modulo 2^32. Halves round to the even neighbour, as in LuaBitOp, which adds 2^52 + 2^51. */
+/** A number modulo 2^32. Halves round to the even neighbor, as in LuaBitOp, which adds 2^52 + 2^51. */
 function toBits(args: Args, position: number): number {
   const value = checkNumber(args, position);
   const floor = Math.floor(value);

@@ -14,7 +14,7 @@ export class WatchedKey {
   readonly database: Database;
   readonly key: string;
   readonly hash: number;
-  /** The neighbours among the watchers of the key. */
+  /** The neighbors among the watchers of the key. */
   previous: WatchedKey | null = null;
   next: WatchedKey | null = null;
   /** The key that the client has watched before. */

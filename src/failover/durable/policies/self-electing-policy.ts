@@ -97,7 +97,7 @@ export class SelfElectingPolicy extends BasePolicy {
   }
 
   /** Clears the last refusal, which nothing else would do because the timer polls no more. */
-  onSynchronised(): void {
+  onSynchronized(): void {
     this.machine.refusal = null;
   }
 

@@ -127,7 +127,7 @@ function followMissedMaster(
   const { master } = step.facts;
   const { address, status } = leading;
   if (master === null || isSameAddress(address, master)) return;
-  // The link is also down during a full synchronisation with the right master.
+  // The link is also down during a full synchronization with the right master.
   const isLost = self.masterId !== status.promised.owner && hasMissedNewMaster(self, master, leading);
   if (refusal === 'not-leading' || isLost) follow(step, address);
 }

@@ -35,7 +35,7 @@ export function copyBack(
     const writers = masters.all.map(({ link, info }) => new FencedWriter(link, fence, !isCurrent(info)));
     const sinks = writers.map((writer) => ({
       async send(batch: Buffer): Promise<void> {
-        // Fails if another process has finished or cancelled this rollback.
+        // Fails if another process has finished or canceled this rollback.
         await state.update(0, {});
         await writer.send(batch);
         onEvent({ event: 'copying', totalKeys: state.keyCount, ...progress });

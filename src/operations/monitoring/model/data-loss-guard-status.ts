@@ -37,7 +37,7 @@ export function isGuarded({ info }: Server): boolean {
 
 /** The replica has never had its master's data, and refuses a promotion for that reason. */
 export function lacksDataset({ facts }: Candidate): boolean {
-  return facts.isUnsynchronised === true;
+  return facts.isUnsynchronized === true;
 }
 
 /**

@@ -34,7 +34,7 @@ import {
 import { doubtAboutWrites, outageOf, refusesPing, type Outage } from './write-availability.js';
 
 /** A verdict, with the parts from which findings are made. */
-export interface Judgement {
+export interface Judgment {
   readonly verdict: Verdict;
   readonly cause: Outage | null;
   /** The master is gone, and no replica has taken over in the time that this needs. */
@@ -59,7 +59,7 @@ const ELECTIONS: Readonly<Record<Group['electors'], Elect>> = {
   servers: serverElection,
 };
 
-export function judge(group: Group, timeMs: number): Judgement {
+export function judge(group: Group, timeMs: number): Judgment {
   const election = ELECTIONS[group.electors](group, new Set());
   const { votes, refused } = election;
   const replicaBlocker = replicaBlockerIn(election, group);

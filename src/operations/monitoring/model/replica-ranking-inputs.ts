@@ -61,7 +61,7 @@ function replicaFacts(
     name: replica.address,
     runId: (info.get('run_id') ?? '').toLowerCase(),
     priority: preferences.priority,
-    isUnsynchronised: info.get('replica_dataset') === 'unsynchronised',
+    isUnsynchronized: info.get('replica_dataset') === 'unsynchronised',
     isInPreferredZone: zone !== '' && zone === preferences.preferredZone,
     offset: BigInt(Math.trunc(offset)),
     suspected: !replica.isAlive || replica.isSuspected,

@@ -1,4 +1,4 @@
-/** Recognises the errors with which a node says that it has not run a command, and that another node or a later attempt may. Pure. */
+/** Recognizes the errors with which a node says that it has not run a command, and that another node or a later attempt may. Pure. */
 import type { HostAndPort } from '../../../client/address.js';
 import { beginningOf } from '../../framing/reply-scanner.js';
 import { errorReply, noMaster } from '../../proxy-replies.js';

@@ -36,7 +36,7 @@ export class ReplyOrder {
   private messageBarrier = -1;
   /** The replies to the commands before this number are written together. */
   private pipelineEnd = 0;
-  /** Not cancelled when its pipeline is answered, because a timer for each pipeline would cost as much as several commands. */
+  /** Not canceled when its pipeline is answered, because a timer for each pipeline would cost as much as several commands. */
   private gathering: Timer | null = null;
   private timedEnd = 0;
   private readonly endGathering = (): void => {

@@ -1,6 +1,6 @@
 /** Graceful shutdowns of members: at any time, and while a server saves, rewrites its AOF or synchronizes. */
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
-import { MASTER, SNAPSHOTTING, SYNCHRONISING, type Fault, type FaultDetail } from '../../faults/fault.js';
+import { MASTER, SNAPSHOTTING, SYNCHRONIZING, type Fault, type FaultDetail } from '../../faults/fault.js';
 import { between, oneOf } from '../draw.js';
 import type { Plan } from '../plan.js';
 import { drawTimes, serversOf, withFaults, type Family } from './family.js';
@@ -63,12 +63,12 @@ export const snapshotRaces: Family = {
     const faults = Array.from({ length: between(random, 1, 3) }, (): Fault[] => {
       const { atMs, forMs } = drawTimes(random, plan);
       const cause = drawCause(random, plan);
-      const isSynchronisation = cause.kind !== 'command';
-      const target = isSynchronisation && random.chance(0.5) ? SYNCHRONISING : SNAPSHOTTING;
+      const isSynchronization = cause.kind !== 'command';
+      const target = isSynchronization && random.chance(0.5) ? SYNCHRONIZING : SNAPSHOTTING;
       const interruption = drawInterruption(random, plan, target);
       const afterSnapshotMs = random.fraction() * oneOf(random, [0, 1, 10, 200]);
       return [
-        { ...cause, atMs, forMs: isSynchronisation ? between(random, 20, 300) : 0 },
+        { ...cause, atMs, forMs: isSynchronization ? between(random, 20, 300) : 0 },
         { ...interruption, atMs, forMs: interruption.kind === 'shutdown' ? forMs : 0, afterSnapshotMs },
       ];
     });
@@ -78,7 +78,7 @@ export const snapshotRaces: Family = {
 
 function drawCause(random: SeededRandom, plan: Plan): FaultDetail {
   const servers = serversOf(plan);
-  // A replica that returns without its data needs a full synchronisation.
+  // A replica that returns without its data needs a full synchronization.
   if (random.chance(0.3)) return { kind: 'replacement', target: oneOf(random, servers.slice(1)) };
   const args = oneOf(random, [['BGSAVE'], ['BGSAVE'], ['BGREWRITEAOF']]);
   return { kind: 'command', target: random.chance(0.5) ? MASTER : oneOf(random, servers), args };

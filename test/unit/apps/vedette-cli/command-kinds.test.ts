@@ -34,13 +34,13 @@ test.each([
   expect(isSensitive(args)).toBe(expected);
 });
 
-test('commands with readable text as their reply are recognised in any case', () => {
+test('commands with readable text as their reply are recognized in any case', () => {
   expect(isPrintedVerbatim(['Info', 'server'])).toBe(true);
   expect(isPrintedVerbatim(['client', 'LIST'])).toBe(true);
   expect(isPrintedVerbatim(['client', 'id'])).toBe(false);
 });
 
-test('subscription messages are recognised by their format', () => {
+test('subscription messages are recognized by their format', () => {
   expect(subscribingCommand('PSUBSCRIBE')).toBe('psubscribe');
   expect(subscribingCommand('PUBLISH')).toBeNull();
   const items = (kind: string, last: string) => [

@@ -14,7 +14,7 @@ test('hints can be disabled and enabled', () => {
 
 test('an unknown preference is reported', () => {
   const preferences = new Preferences();
-  expect(preferences.apply([':set', 'colours'])).toBe("unknown vedette-cli preference 'colours'");
+  expect(preferences.apply([':set', 'colors'])).toBe("unknown vedette-cli preference 'colors'");
   expect(preferences.apply([':get'])).toBe("unknown vedette-cli internal command ':get'");
 });
 

@@ -1,4 +1,4 @@
-/** Numeric addresses are recognised exactly as node:net does. */
+/** Numeric addresses are recognized exactly as node:net does. */
 import * as fc from 'fast-check';
 import { isIP } from 'node:net';
 import { expect, test } from 'vitest';

@@ -38,7 +38,7 @@ describe('a replica whose master dies right after its promotion', () => {
   });
 });
 
-describe('a master that became a replica and has not synchronised', () => {
+describe('a master that became a replica and has not synchronized', () => {
   it('takes over again when its successor dies and there is no other replica', () => {
     const cluster = ClusterWorld.of(3, 1);
     fill(cluster, 'm1', 'b', 20);
@@ -47,7 +47,7 @@ describe('a master that became a replica and has not synchronised', () => {
     cluster.resume('m1');
     cluster.until(() => !cluster.cluster('m1').view.myself.isMaster);
     cluster.pause('r1-1');
-    expect(cluster.cluster('m1').lineage.isSynchronised).toBe(false);
+    expect(cluster.cluster('m1').lineage.isSynchronized).toBe(false);
     cluster.until(() => cluster.claimants(0).includes('m1'), 20_000);
     expect(cluster.call('m1', 'DBSIZE')).toBe(20);
   });
@@ -59,7 +59,7 @@ describe('a master that became a replica and has not synchronised', () => {
     // The master accepts writes until it notices the partition.
     fillBehindTheNetwork(cluster, 'm1', 500);
     const { winner, other } = untilSucceeded(cluster);
-    cluster.until(() => cluster.cluster(other).lineage.isSynchronised);
+    cluster.until(() => cluster.cluster(other).lineage.isSynchronized);
     cluster.call(winner, 'SET', '{b}new', 'kept');
     cluster.advance(1000);
     cluster.heal();
@@ -75,7 +75,7 @@ describe('a master that became a replica and has not synchronised', () => {
   });
 });
 
-describe('a replica that moved to another shard and has not synchronised', () => {
+describe('a replica that moved to another shard and has not synchronized', () => {
   /** r3-1 has the data of m3. It is a replica of m1 now, which it cannot reach. */
   function given(directives: readonly string[] = []): ClusterWorld {
     const cluster = ClusterWorld.of(3, 1, [...WITHOUT_AGE_LIMIT, ...directives]);
@@ -153,12 +153,12 @@ describe('a replica that moved to another shard and has not synchronised', () =>
     const { replication, lineage } = cluster.cluster('r3-1');
     cluster.virtualWorld.network.partition('r3-1', 'm3');
     cluster.cluster('r3-1').actions.replicate(cluster.seen('r3-1', 'm3'));
-    expect(lineage.isSynchronised).toBe(false);
+    expect(lineage.isSynchronized).toBe(false);
     expect(lineage.offset).toBeGreaterThan(1);
     expect(lineage.offset).toBe(replication.processedOffset);
   });
 
-  it('is a normal replica once it has synchronised', () => {
+  it('is a normal replica once it has synchronized', () => {
     const cluster = given();
     expect(cluster.file('r3-1')).toContain(' datasetShard ');
     cluster.heal();
@@ -186,13 +186,13 @@ describe('a replica that has deleted its dataset for a snapshot', () => {
     cluster.kill('m1');
     cluster.advance(8000);
     expect(cluster.claimants(0)).toEqual([]);
-    expect(cluster.cluster('r1-1').actions.reasonNotFailingOver).toContain('never synchronised');
+    expect(cluster.cluster('r1-1').actions.reasonNotFailingOver).toContain('never synchronized');
     cluster.until(() => cluster.claimants(0).includes('r1-1'), 20_000);
     expect(cluster.call('r1-1', 'DBSIZE')).toBe(201);
   });
 });
 
-describe('a manual failover to a replica that has not synchronised', () => {
+describe('a manual failover to a replica that has not synchronized', () => {
   it('waits for the data, even if both nodes have the same offset', () => {
     const cluster = ClusterWorld.of(3, 0);
     fill(cluster, 'm1', 'b', 20);

@@ -37,7 +37,7 @@ describe('an open slot', () => {
     expectMoveGoesOn(world, source, world.successorIn(2));
   });
 
-  it('survives with a replica that has synchronised between two moves', () => {
+  it('survives with a replica that has synchronized between two moves', () => {
     const world = withKeys(1, ['enable-debug-command yes']);
     world.open('m1', 'm2');
     for (const name of ['m1', 'm2']) world.call(name, 'CLUSTER', 'SETSLOT', SLOT, 'STABLE');
@@ -138,7 +138,7 @@ describe('an open slot', () => {
     halfMove(world);
     world.restart('r1-1');
     // The records that follow the snapshot in the stream must not be needed.
-    world.until(() => world.cluster('r1-1').lineage.isSynchronised);
+    world.until(() => world.cluster('r1-1').lineage.isSynchronized);
     world.kill('m1');
     expectMoveGoesOn(world, world.successorIn(1), 'm2');
   });

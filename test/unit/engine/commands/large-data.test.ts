@@ -112,7 +112,7 @@ test('the payload of a long string stays intact while later commands change and 
   expect(call('GETRANGE b 5000000 -1')).toBe('old');
 });
 
-test('pending entries with near and far neighbours are read, claimed and deleted with their consumer', () => {
+test('pending entries with near and far neighbors are read, claimed and deleted with their consumer', () => {
   const owned: string[][] = [[], [], []];
   call('XGROUP CREATE k g 0 MKSTREAM');
   for (const n of numbers(1500)) {

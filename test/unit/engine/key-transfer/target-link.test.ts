@@ -1,4 +1,4 @@
-/** The connections of MIGRATE, and its behaviour when the network or the target fails. */
+/** The connections of MIGRATE, and its behavior when the network or the target fails. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import {
   type MemoryConnection,

@@ -129,10 +129,10 @@ describe('the temporary files of a killed server', () => {
 
   it('are removed beside a state file, unlike those of a running process and files with other names', () => {
     const world = new VirtualWorld();
-    const neighbour = world.createProcess('neighbour', { host: 'server' });
+    const neighbor = world.createProcess('neighbor', { host: 'server' });
     const server = new LoggedServer(world, { appendonly: 'no' });
     const kept = [
-      `nodes.conf.tmp-${neighbour.pid}-0123456789ab`,
+      `nodes.conf.tmp-${neighbor.pid}-0123456789ab`,
       'temp-dump.rdb-of-monday',
       'temp-other.rdb-99999-0123456789ab',
     ];

@@ -201,7 +201,7 @@ describe('a replica', () => {
     const master = { ...responseOf(2, replica.record), isFollowing: true };
     replica.send({ kind: 'handshake-begun' }, { master: { host: 'other', port: 1 } });
     replica.send({ kind: 'master-introduced', master });
-    for (const kind of ['dataset-discarded', 'synchronised'] as const) replica.send({ kind });
+    for (const kind of ['dataset-discarded', 'synchronized'] as const) replica.send({ kind });
     const record = { ...replica.record, term: LATER_TERM, master: memberId(2) };
     replica.send({ kind: 'record-received', record });
     expect(replica.actions('reconnect')).toHaveLength(1);
@@ -232,7 +232,7 @@ describe('a replica', () => {
     const successor = new DrivenMachine({ master: MASTER }, 'successor');
     successor.start();
     successor.send({ kind: 'dataset-discarded' });
-    successor.send({ kind: 'synchronised' }, { isEmpty: false });
+    successor.send({ kind: 'synchronized' }, { isEmpty: false });
     const replica = startReplica();
     const other = { ...responseOf(2, replica.record), isRestored: true };
     replica.send({ kind: 'look' }, { priority: 1 });

@@ -170,7 +170,7 @@ describe('a candidate', () => {
 });
 
 describe('a server that has given its promise during a handshake', () => {
-  function synchronise(event: 'master' | 'successor', term: typeof LATER_TERM): DrivenMachine {
+  function synchronize(event: 'master' | 'successor', term: typeof LATER_TERM): DrivenMachine {
     const server = startReplica();
     const other = { ...responseOf(2, server.record), isMaster: event === 'master' };
     server.send({ kind: 'handshake-begun' });
@@ -178,20 +178,20 @@ describe('a server that has given its promise during a handshake', () => {
     else server.send({ kind: 'successor-introduced', successor: other });
     expect(server.machine.follower.refusal).toBeNull();
     server.send({ kind: 'vote-requested', request: 1, term });
-    server.send({ kind: 'synchronised' });
+    server.send({ kind: 'synchronized' });
     return server;
   }
 
   it('keeps the link to the successor that has this promise', () => {
-    expect(synchronise('successor', LATER_TERM).actions('reconnect')).toEqual([]);
+    expect(synchronize('successor', LATER_TERM).actions('reconnect')).toEqual([]);
   });
 
   it('leaves its successor if another candidate has the promise', () => {
-    expect(synchronise('successor', { number: 5, owner: memberId(0) }).actions('reconnect')).toHaveLength(1);
+    expect(synchronize('successor', { number: 5, owner: memberId(0) }).actions('reconnect')).toHaveLength(1);
   });
 
   it('repeats the handshake with any other master', () => {
-    expect(synchronise('master', LATER_TERM).actions('reconnect')).toHaveLength(1);
+    expect(synchronize('master', LATER_TERM).actions('reconnect')).toHaveLength(1);
   });
 });
 
@@ -220,7 +220,7 @@ it.each([
     server.send({ kind: 'handshake-begun' });
     server.send({ kind: 'successor-introduced', successor: responseOf(2, server.record) });
     if (hasSnapshot) server.send({ kind: 'dataset-discarded' });
-    server.send({ kind: 'synchronised' });
+    server.send({ kind: 'synchronized' });
     server.send({
       kind: 'record-received',
       record: { ...server.record, term: LATER_TERM, master: memberId(2) },

@@ -25,7 +25,7 @@ class RecordingLog implements Logger {
 }
 
 /** A process whose signals and exits the test controls. */
-class SignalledProcess {
+class SignaledProcess {
   readonly exits: number[] = [];
   private readonly callbacks = new Map<string, () => void>();
 
@@ -43,11 +43,11 @@ class SignalledProcess {
 
 describe('signals', () => {
   function scene(settings: Record<string, string[]> = {}): {
-    process: SignalledProcess;
+    process: SignaledProcess;
     begun: ShutdownOptions[];
     log: RecordingLog;
   } {
-    const process = new SignalledProcess();
+    const process = new SignaledProcess();
     const begun: ShutdownOptions[] = [];
     const log = new RecordingLog();
     const config = new ServerConfig(new FakeProcess());
@@ -113,7 +113,7 @@ describe('an unexpected error', () => {
     ['DEBUG SEGFAULT', 11],
   ])('a report requested by %s includes the output of INFO', (what, number) => {
     const test = new TestServer({ 'enable-debug-command': 'yes' });
-    const [log, process] = [new RecordingLog(), new SignalledProcess()];
+    const [log, process] = [new RecordingLog(), new SignaledProcess()];
     reportFatalSignals(test.server, log, process);
     if (what === 'SIGABRT') process.send('SIGABRT');
     else test.connect().send('DEBUG', 'SEGFAULT');

@@ -56,7 +56,7 @@ describe('copies of all folders', () => {
     expectSeparate(world, 'z');
   });
 
-  test('are recognised while the original of one of them is dead, and stay copies when all originals stop', () => {
+  test('are recognized while the original of one of them is dead, and stay copies when all originals stop', () => {
     const world = withKey();
     copyAll(world);
     world.kill('a');

@@ -48,7 +48,7 @@ describe('the layout of a cluster', () => {
   });
 
   test('makes shards only of members with the same label, also if their zones are the same', () => {
-    const labelled = (layout: Layout, list: string): Layout =>
+    const labeled = (layout: Layout, list: string): Layout =>
       nextLayout(
         layout,
         names(list),
@@ -57,10 +57,10 @@ describe('the layout of a cluster', () => {
         () => false,
       );
     const list = 'a1 b1 c1 a2 a2x b2 c3 d3 a3';
-    const layout = labelled({ version: 0, shards: [], firstOwners: [] }, list);
+    const layout = labeled({ version: 0, shards: [], firstOwners: [] }, list);
     expect(shown(layout)).toEqual(['a1 b1 c1', 'b2 a2 a2x', 'c3 d3 a3']);
-    expect(labelled(layout, `${list} a4 b4 c5`)).toBe(layout);
-    expect(shown(labelled(layout, `${list.replace('a1 ', '')} a4 b1x`))[0]).toBe('b1x b1 c1');
+    expect(labeled(layout, `${list} a4 b4 c5`)).toBe(layout);
+    expect(shown(labeled(layout, `${list.replace('a1 ', '')} a4 b1x`))[0]).toBe('b1x b1 c1');
   });
 
   test('drops the shard that loses most members when it has no slots, and uses its other member', () => {

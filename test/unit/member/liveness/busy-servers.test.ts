@@ -392,7 +392,7 @@ test('a rewrite of the log does not begin in the middle of a script', () => {
 
 test.each([
   ['stays if its own commands use up', 15, true],
-  ['is replaced if a neighbour uses up', 1, false],
+  ['is replaced if a neighbor uses up', 1, false],
 ])('a master %s its CPU quota', (_, cpuMsPerPeriod, stays) => {
   const world = formed(GROUP);
   world.virtualWorld.host('a').cpuQuotaCores = 0.2;

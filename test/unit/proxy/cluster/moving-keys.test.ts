@@ -143,7 +143,7 @@ describe('a script whose slot moves key by key', () => {
     expect(client.take(1)).toEqual([[2, 'new']]);
   });
 
-  it('runs at once if its keys are at one node, and a node keeps the behaviour of Redis', () => {
+  it('runs at once if its keys are at one node, and a node keeps the behavior of Redis', () => {
     const { cluster, client } = halfMoved();
     const calls = [script("redis.call('GET', '{b}3')", '{b}2'), script('0', '{b}1'), script('0', '{b}new')];
     expect(client.pipeline(...calls)).toEqual([

@@ -7,8 +7,8 @@ describe('REPLCONF', () => {
     const { master } = startPair();
     const client = master.connect();
     expect(master.callOn(client, 'REPLCONF', 'listening-port')).toEqual(errorReply('ERR syntax error'));
-    expect(master.callOn(client, 'REPLCONF', 'colour', '8')).toEqual(
-      errorReply('ERR Unrecognized REPLCONF option: colour'),
+    expect(master.callOn(client, 'REPLCONF', 'color', '8')).toEqual(
+      errorReply('ERR Unrecognized REPLCONF option: color'),
     );
     expect(master.callOn(client, 'REPLCONF', 'capa', 'unheard-of')).toBe('OK');
     expect(master.callOn(client, 'REPLCONF', 'rdb-filter-only', 'keys')).toEqual(

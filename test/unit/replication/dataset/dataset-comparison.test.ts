@@ -66,9 +66,9 @@ describe('the comparison of two datasets', () => {
       expect(relation(other, known)).toBe('unrelated');
       expect(isSameGroup(other, known)).toBe(false);
     }
-    const unlabelled = dataset(null, ...known.shards);
-    expect(relation(dataset(separated, shard('c:900 b:300')), unlabelled)).toBe('unknown');
-    expect(relation(dataset(FOUNDED, shard('c:900 b:300')), unlabelled)).toBe('contains');
+    const unlabeled = dataset(null, ...known.shards);
+    expect(relation(dataset(separated, shard('c:900 b:300')), unlabeled)).toBe('unknown');
+    expect(relation(dataset(FOUNDED, shard('c:900 b:300')), unlabeled)).toBe('contains');
   });
 
   it('lets the positions decide after any number of accepted losses', () => {

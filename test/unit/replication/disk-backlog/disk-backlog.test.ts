@@ -136,7 +136,7 @@ describe('in a plain group', () => {
     master.call('DEL', 'hash');
     restart();
     for (const answer of [
-      'needs a full resynchronisation, because it cannot execute',
+      'needs a full resynchronization, because it cannot execute',
       'not accepted: the replica cannot execute',
     ]) {
       const stock = master.connect();

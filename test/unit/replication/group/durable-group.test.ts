@@ -3,7 +3,7 @@ import { termAfter } from '../../../../src/failover/durable/term.js';
 import { Group } from '../../../support/simulated-group.js';
 
 describe('A durable group', () => {
-  it('consists of the master and the replicas that have synchronised', () => {
+  it('consists of the master and the replicas that have synchronized', () => {
     const group = new Group(['a', 'b', 'c']);
     expect(group.info('a')).toMatchObject({
       durable_state: 'leading',

@@ -16,7 +16,7 @@ const promoted = branchOff(newHistory(OLD), OWN, toOffset(500));
 /** The backlog contains offsets 101 to 600. */
 const window = { first: 101, length: 500 };
 
-describe('the decision between partial and full resynchronisation', () => {
+describe('the decision between partial and full resynchronization', () => {
   const cases = [
     { name: 'same history, inside the backlog', replid: OWN, offset: 300, expected: 'continue' },
     { name: 'same history, first byte kept', replid: OWN, offset: 101, expected: 'continue' },
@@ -29,7 +29,7 @@ describe('the decision between partial and full resynchronisation', () => {
     { name: 'previous history, one byte after its end', replid: OLD, offset: 502, expected: 'diverged' },
     { name: 'previous history, too old', replid: OLD, offset: 50, expected: 'out-of-backlog' },
     { name: 'another history', replid: FOREIGN, offset: 300, expected: 'unknown-history' },
-    { name: 'request for a full resynchronisation', replid: '?', offset: -1, expected: 'requested' },
+    { name: 'request for a full resynchronization', replid: '?', offset: -1, expected: 'requested' },
   ];
   it.each(cases)('$name: $expected', ({ replid, offset, expected }) => {
     const decision = decidePsync({ replid, offset }, promoted, window);
@@ -37,19 +37,19 @@ describe('the decision between partial and full resynchronisation', () => {
     if (decision.kind === 'continue') expect(decision.from).toBe(offset);
   });
 
-  it('is a full resynchronisation without a backlog', () => {
+  it('is a full resynchronization without a backlog', () => {
     expect(decidePsync({ replid: OWN, offset: 1 }, newHistory(OWN), null)).toEqual({
       kind: 'full',
       reason: 'out-of-backlog',
     });
   });
 
-  it('is a full resynchronisation for the id of zeros, which stands for no previous history', () => {
+  it('is a full resynchronization for the id of zeros, which stands for no previous history', () => {
     const zeros = '0'.repeat(40);
     expect(decidePsync({ replid: zeros, offset: 1 }, newHistory(OWN), window).kind).toBe('full');
   });
 
-  it('is a partial resynchronisation for a replica at the offset from which its master was restarted', () => {
+  it('is a partial resynchronization for a replica at the offset from which its master was restarted', () => {
     const restarted = branchOff(newHistory(OLD), OWN, toOffset(700));
     const empty = { first: 701, length: 0 };
     expect(decidePsync({ replid: OLD, offset: 701 }, restarted, empty).kind).toBe('continue');

@@ -74,7 +74,7 @@ describe('a slow replica', () => {
     expect(fast.call('DBSIZE')).toBe(30);
   });
 
-  it('is disconnected at its output buffer limit, and synchronises again', () => {
+  it('is disconnected at its output buffer limit, and synchronizes again', () => {
     const world = new ReplicationWorld({ socketBufferBytes: 4096 });
     const master = world.start('master', {
       'client-output-buffer-limit': 'replica 100kb 0 0',

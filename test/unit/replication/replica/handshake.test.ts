@@ -144,7 +144,7 @@ describe('a replica in the handshake', () => {
     expect(converse(resuming, [...UP_TO_PSYNC, line]).step.kind).toBe('give-up');
   });
 
-  it('refuses +CONTINUE after it has asked for a full resynchronisation', () => {
+  it('refuses +CONTINUE after it has asked for a full resynchronization', () => {
     expect(converse(plain, [...UP_TO_PSYNC, `+CONTINUE ${REPLID}`]).step.kind).toBe('give-up');
   });
 });

@@ -166,7 +166,7 @@ describe('a replica whose master disconnects during a snapshot', () => {
   });
 });
 
-describe('a replica whose full resynchronisation with a new master is incomplete', () => {
+describe('a replica whose full resynchronization with a new master is incomplete', () => {
   it('can resume the stream of the old master', () => {
     const world = new ReplicationWorld();
     const [old, replica] = [world.start('old'), world.start('replica')];
@@ -291,7 +291,7 @@ describe('a replica whose master sends invalid data', () => {
     expect(master.received).toContain('PSYNC\r\n$1\r\n?\r\n$2\r\n-1\r\n');
   });
 
-  it('synchronises with SYNC if the master does not know PSYNC', () => {
+  it('synchronizes with SYNC if the master does not know PSYNC', () => {
     const world = new ReplicationWorld();
     const payload = somePayload(world);
     const master = new ScriptedMaster(world, () => "-ERR unknown command 'PSYNC'\r\n");

@@ -153,7 +153,7 @@ describe('a snapshot with a key that appears twice, which only the load finds', 
     },
   );
 
-  it('leaves a replica without files that says so after a restart too, until it has synchronised', () => {
+  it('leaves a replica without files that says so after a restart too, until it has synchronized', () => {
     const fixture = new Fixture(DUPLICATE);
     fixture.replica.process.disk.unlinkSync('dump.rdb');
     fixture.meetMaster();

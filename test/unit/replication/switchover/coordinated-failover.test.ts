@@ -19,7 +19,7 @@ function threeServers(): {
 }
 
 describe('FAILOVER', () => {
-  it('makes a replica the master and the master its replica, without a full resynchronisation', () => {
+  it('makes a replica the master and the master its replica, without a full resynchronization', () => {
     const { world, a, b, c } = threeServers();
     expect(a.call('FAILOVER', 'TO', b.host, PORT)).toBe('OK');
     expect(a.info().master_failover_state).toBe('waiting-for-sync');

@@ -240,7 +240,7 @@ describe('the other replicas', () => {
         group.maps('sentinel-1', 'REPLICAS', MASTER_NAME).filter((map) => map['slave-priority'] === '200')
           .length === 2,
     );
-    // The first replica cannot synchronise with the new master, so the second one waits for its turn.
+    // The first replica cannot synchronize with the new master, so the second one waits for its turn.
     group.virtualWorld.network.partition(['server-2'], others);
     const faultMs = group.nowMs;
     group.kill('server-1');

@@ -12,7 +12,7 @@ export interface ReportChart {
   readonly config: ChartConfiguration<'bar' | 'line', unknown[]>;
 }
 
-/** Distinguishable with colour blindness, and visible on white and on black. */
+/** Distinguishable with color blindness, and visible on white and on black. */
 const COLUMN_COLORS = ['#2f81d6', '#d55e00', '#1a936f', '#b0579f', '#b8960c', '#56b4e9', '#808080'] as const;
 const ROW_HEIGHT_PX = 28;
 /** Height of the legend and the axis. */

@@ -14,7 +14,7 @@ const PERCENTILES = [0, 25, 50, 75, 90, 95, 99, 99.5, 99.9, 99.99, 100];
 /** The histogram counts whole microseconds. */
 const MICROSECONDS = 1000;
 
-export function analyse(observation: Observation): TrialResult {
+export function analyze(observation: Observation): TrialResult {
   const { faultMs, faulted, failoverMs, measuredClients, endMs } = observation;
   const serverPhases = phasesOf(observation.mode, observation.events, faulted.address, faultMs);
   const promotions = promotionsOf(observation.mode, observation.events, faulted);

@@ -3,7 +3,7 @@
  *
  * The rules are the strictest that POSIX allows: content is durable after a sync of the file, and a name (creation, rename, removal) after
  * a sync of its directory. A failed sync loses the bytes that it should have written. Creating and removing directories is durable
- * immediately. Paths are absolute and normalised. Operations throw errors like those of the system.
+ * immediately. Paths are absolute and normalized. Operations throw errors like those of the system.
  */
 import type { InPlaceChange } from '../../in-place-file-replacement.js';
 import type { FileIdentity, FileStatus, OpenMode } from '../../platform.js';

@@ -1,6 +1,6 @@
 /** POSIX paths, independent of the real machine's path format. */
 
-/** The absolute, normalised form of a path, relative to a directory. On Windows `node:path` joins names with backslashes. */
+/** The absolute, normalized form of a path, relative to a directory. On Windows `node:path` joins names with backslashes. */
 export function resolvePath(directory: string, path: string): string {
   const parts: string[] = [];
   const fullPath = /^[/\\]/.test(path) ? path : `${directory}/${path}`;

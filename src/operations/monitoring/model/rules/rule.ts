@@ -3,12 +3,12 @@ import type { Readings } from '../../reading/instance-responses.js';
 import type { AdviceWriter } from '../advice/advice-writer.js';
 import type { Step } from '../advice/step.js';
 import type { Fact } from '../facts/observed-fact.js';
-import type { Judgement } from '../failover-verdict.js';
+import type { Judgment } from '../failover-verdict.js';
 import type { Finding, FindingCode } from '../status.js';
 import { serversOf, type Group, type Peer, type Topology } from '../topology.js';
 import { acceptsClients } from '../write-availability.js';
 
-export type JudgedGroup = Group & Judgement;
+export type JudgedGroup = Group & Judgment;
 
 export interface AssessmentContext {
   readonly readings: Readings;

@@ -53,7 +53,7 @@ test('--bigkeys skips missing keys and counts types without a size command', asy
   expect(world.status).toBe(0);
 });
 
-test('Ctrl-C ends the iteration, and the results so far are summarised', async () => {
+test('Ctrl-C ends the iteration, and the results so far are summarized', async () => {
   const keys = Array.from({ length: 3000 }, (_, index) => `string:${index}`);
   const world = new ModeWorld(
     keyspace(keys, () => ':1\r\n'),

@@ -57,7 +57,7 @@ describe('--latency', () => {
 });
 
 describe('--latency-dist', () => {
-  test('--latency-dist prints a legend and a line of 31 buckets every second, coloured by their share', async () => {
+  test('--latency-dist prints a legend and a line of 31 buckets every second, colored by their share', async () => {
     const world = new ModeWorld(pong, { latency: 2, isHumanReadable: true }).start('--latency-dist');
     await world.pass(2200);
     const [rule] = world.lines;
@@ -67,18 +67,18 @@ describe('--latency-dist', () => {
     const cells = [...spectra[0]!.matchAll(/\x1b\[48;5;([0-9]+)m(.)/g)];
     expect(cells.map(([, , character]) => character).join('')).toBe('.-*#123456789ABCDEFGHIJKLMNOPQ?');
     expect(
-      cells.filter(([, colour]) => colour !== '0').map(([, colour, character]) => [character, colour]),
+      cells.filter(([, color]) => color !== '0').map(([, color, character]) => [character, color]),
     ).toEqual([['4', '196']]);
   });
 
-  test('--latency-dist has no colours in a pipe, and a blank for every empty bucket', async () => {
+  test('--latency-dist has no colors in a pipe, and a blank for every empty bucket', async () => {
     const world = new ModeWorld(pong, { latency: 2 }).start('--latency-dist');
     await world.pass(1200);
     expect(world.lines.some((line) => /^ {7}4 *$/.test(line))).toBe(true);
     expect(world.terminal.output).not.toContain('\x1b');
   });
 
-  test('--latency-dist uses greys with --mono', async () => {
+  test('--latency-dist uses grays with --mono', async () => {
     const world = new ModeWorld(pong, { latency: 2, isHumanReadable: true }).start(
       '--latency-dist',
       '--mono',

@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { TerminalLines } from '../../../../../src/base/platform/node/terminal-lines.js';
 
-const GREY_HINT = (text: string): string => `\x1b7\x1b[90m${text}\x1b[0m\x1b8`;
+const GRAY_HINT = (text: string): string => `\x1b7\x1b[90m${text}\x1b[0m\x1b8`;
 
 let stdin: PassThrough;
 let stdout: PassThrough & { columns: number };
@@ -47,10 +47,10 @@ test('a hint is shown in the rest of the row and erased when the line is entered
   await type('t');
   // The hint begins with a space that the user has not typed yet.
   expect(shown).toMatch(/t.*\x1b7/s);
-  expect(shown).toContain(GREY_HINT(' key and more than has room in this ro'.slice(0, 34)));
+  expect(shown).toContain(GRAY_HINT(' key and more than has room in this ro'.slice(0, 34)));
   await type(' ');
   expect(shown).toMatch(/^\x1b\[K/);
-  expect(shown).toContain(GREY_HINT('key and more than has room in this row'.slice(0, 33)));
+  expect(shown).toContain(GRAY_HINT('key and more than has room in this row'.slice(0, 33)));
   await type('\r');
   expect(shown).toMatch(/^\x1b\[K/);
   expect(shown).not.toContain('\x1b[90m');

@@ -131,7 +131,7 @@ describe('an idempotent producer', () => {
     });
   });
 
-  it('is recognised by the pairs in any order with IDMPAUTO', () => {
+  it('is recognized by the pairs in any order with IDMPAUTO', () => {
     const contents = ['a 1 b 2', 'b 2 a 1', 'a 2 b 1', 'a 1 b 2 a 1', '1 a 2 b'];
     const ids = contents.map((pairs) => call(`XADD k IDMPAUTO p * ${pairs}`));
     expect(ids).toEqual([0, 0, 1, 2, 3].map((sequence) => `${server.nowMs}-${sequence}`));

@@ -1,4 +1,4 @@
-/** The snapshot of a full synchronisation as the base of the replica's log. */
+/** The snapshot of a full synchronization as the base of the replica's log. */
 import { expect, test } from 'vitest';
 import { PORT, ReplicationWorld, type ReplicatedServer } from '../../../../support/replication-world.js';
 import { encodeRequest } from '../../../../support/resp.js';

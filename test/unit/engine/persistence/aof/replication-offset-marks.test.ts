@@ -46,7 +46,7 @@ function restart(name: string): void {
   settle();
 }
 
-/** Resynchronisations that a master has answered. */
+/** Resynchronizations that a master has answered. */
 function syncs(name: string): { readonly full: number; readonly partial: number } {
   const { syncFull, syncPartialOk } = world.service(name).server.statistics;
   return { full: syncFull, partial: syncPartialOk };
@@ -199,7 +199,7 @@ describe('a replica that starts from its log', () => {
     expect(syncs('master')).toEqual({ full: 1, partial: 1 });
   });
 
-  it('synchronises fully if another program has written to the log', () => {
+  it('synchronizes fully if another program has written to the log', () => {
     world.kill('replica');
     changeFile(
       'replica',
@@ -234,7 +234,7 @@ describe('a replica that starts from its log', () => {
       `#REPL:${'a'.repeat(40)}:99999999999999999999`,
     ],
     ['with an unreadable position', /#REPL:/g, '#REPL:?'],
-  ])('synchronises fully after a log %s', (_what, mark, replacement) => {
+  ])('synchronizes fully after a log %s', (_what, mark, replacement) => {
     world.kill('replica');
     changeFile('replica', (text) => text.replace(mark, replacement));
     restart('replica');
@@ -268,7 +268,7 @@ describe('a master that starts from its log', () => {
     expectSameDataset();
   });
 
-  it('synchronises fully if it has written before it became a replica', () => {
+  it('synchronizes fully if it has written before it became a replica', () => {
     world.kill('master');
     world.call('replica', 'REPLICAOF', 'NO', 'ONE');
     world.restart('master');
@@ -280,7 +280,7 @@ describe('a master that starts from its log', () => {
     expectSameDataset();
   });
 
-  it('synchronises fully if it has writes that the new master does not have', () => {
+  it('synchronizes fully if it has writes that the new master does not have', () => {
     world.kill('replica');
     world.call('master', 'INCR', 'counter');
     world.kill('master');
@@ -330,7 +330,7 @@ describe.each(['master', 'replica'])('a log that was edited on the %s', (name) =
     world.until(() => !world.member(name).isRunning);
   }
 
-  /** Restarts the server. Returns the number of full synchronisations that this has caused. */
+  /** Restarts the server. Returns the number of full synchronizations that this has caused. */
   function fullSyncsOfRestart(edit: () => void = () => undefined): number {
     const before = name === 'master' ? 0 : syncs('master').full;
     stop();
@@ -343,7 +343,7 @@ describe.each(['master', 'replica'])('a log that was edited on the %s', (name) =
     return syncs('master').full - before;
   }
 
-  it.each(EDITS)('causes one full synchronisation if a command was %s', (_how, edit) => {
+  it.each(EDITS)('causes one full synchronization if a command was %s', (_how, edit) => {
     begin();
     expect(fullSyncsOfRestart(() => changeFile(name, edit))).toBe(1);
     expect(fullSyncsOfRestart()).toBe(0);

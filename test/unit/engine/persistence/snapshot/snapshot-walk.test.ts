@@ -269,7 +269,7 @@ describe('SnapshotWalk', () => {
     expect(contentsOfSnapshot(Buffer.concat(collector.pieces))).toEqual(before);
   });
 
-  it('a large collection is not serialised at once when one of its elements changes', () => {
+  it('a large collection is not serialized at once when one of its elements changes', () => {
     const keyspace = newKeyspace();
     callWithItems(keyspace, ['ZADD', 'set'], 100_000, (i) => [i, `member ${i}`]);
     const timers = new ManualTimers();

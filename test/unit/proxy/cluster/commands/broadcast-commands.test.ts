@@ -284,7 +284,7 @@ describe('a script', () => {
     ).toBe(2);
   });
 
-  it("keeps Redis's behaviour at a node", () => {
+  it("keeps Redis's behavior at a node", () => {
     fill();
     expect(cluster.world.call('m1', 'EVAL', CLEAR, 0, '*')).toBe('cleared');
     expect(client.call('DBSIZE')).toBe(2);

@@ -11,7 +11,7 @@ import {
   type CompareResults,
 } from '../../../../../../src/apps/vedette/compare/results.js';
 import { TELLING_FAULTS } from '../../../../../../src/apps/vedette/compare/settings.js';
-import { analyse } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
+import { analyze } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
 import { scorecardOf } from '../../../../../../src/apps/vedette/compare/verdict/scorecard.js';
 import { runVedette } from '../../../../../../src/apps/vedette/program.js';
 import {
@@ -25,8 +25,8 @@ import {
 } from '../../../../../support/comparison.js';
 import { ScriptedTerminal } from '../../../../../support/scripted-terminal.js';
 
-const good = analyse(observationOf('sentinel', { program: programOf() }));
-const stuck = analyse(
+const good = analyze(observationOf('sentinel', { program: programOf() }));
+const stuck = analyze(
   observationOf('sentinel', {
     operations: writesAround(3100),
     lag: { sinceMs: 0, stuck: { state: 'waiting', detail: 'INCR' } },
@@ -91,7 +91,7 @@ describe('the verdict', () => {
   });
 
   test('is neither a pass nor a failure while a connection has been idle', async () => {
-    const idle = analyse(
+    const idle = analyze(
       observationOf('sentinel', { program: programOf(), lag: { sinceMs: 0, idle: 'SET audit' } }),
     );
     const { status, output } = await redraw(
@@ -250,7 +250,7 @@ describe('the charts', () => {
     const operations = writesAround(0)
       .slice(0, 120)
       .map((write, index) => ({ ...write, endMs: (index * 1000) / 30 }));
-    const { throughput } = analyse(observationOf('sentinel', { operations }));
+    const { throughput } = analyze(observationOf('sentinel', { operations }));
     const rates = ratesOf(throughput, stepMsOf(throughput)).map(({ y }) => y);
     expect(rates.length).toBeGreaterThan(5);
     expect(new Set(rates)).toEqual(new Set([30]));

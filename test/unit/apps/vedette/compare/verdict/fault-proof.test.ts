@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Column } from '../../../../../../src/apps/vedette/compare/settings.js';
 import { whyUnproven } from '../../../../../../src/apps/vedette/compare/verdict/fault-proof.js';
-import { analyse } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
+import { analyze } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
 import { FAULT_MS, observationOf } from '../../../../../support/comparison.js';
 
 interface Restart {
@@ -38,6 +38,6 @@ test.each<[string, Restart, boolean]>([
     failoverMs: promotedAfterMs && FAULT_MS + promotedAfterMs,
     lostWrites,
   });
-  const reason = whyUnproven({ engine: { name, engine: name }, variant }, seen, analyse(seen));
+  const reason = whyUnproven({ engine: { name, engine: name }, variant }, seen, analyze(seen));
   expect(reason).toEqual(counts ? null : expect.stringContaining('as after a kill'));
 });

@@ -8,7 +8,7 @@ import {
   type Operation,
   type Outcome,
 } from '../../../../../../src/apps/vedette/compare/trial/operations.js';
-import { analyse } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
+import { analyze } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
 import type { Stuck } from '../../../../../../src/apps/vedette/compare/results.js';
 import {
   findingsOf,
@@ -52,7 +52,7 @@ const stuckIn = (state: Stuck['state']) => ({
   lag: { sinceMs: 0, stuck: { state, detail: 'INCR' } },
 });
 const trialOf = (changes: Partial<Observation>) =>
-  analyse(observationOf('sentinel', { operations: followed, program: programOf(), ...changes }));
+  analyze(observationOf('sentinel', { operations: followed, program: programOf(), ...changes }));
 function judge(changes: Partial<Observation>, given: Limits = {}) {
   const [trial, limits] = [trialOf(changes), { ...LIMITS, ...given }];
   const column = columnOf('sentinel', [trial], changes.fault);
@@ -141,7 +141,7 @@ test('a second promotion is reported, and gets the losses of the master that it 
 
 test("the promotion of another shard's replica is not the failover of the faulted master", () => {
   const events = observationOf('cluster').events.map((step) => ({ ...step, observer: 'node-5' }));
-  const { evidence, promotions } = analyse(observationOf('cluster', { events, failoverMs: null }));
+  const { evidence, promotions } = analyze(observationOf('cluster', { events, failoverMs: null }));
   expect([evidence!.hasNoMaster, promotions]).toEqual([true, 1]);
 });
 

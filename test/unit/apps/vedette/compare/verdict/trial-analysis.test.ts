@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { analyse, unavailableMs } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
+import { analyze, unavailableMs } from '../../../../../../src/apps/vedette/compare/verdict/trial-analysis.js';
 import type { Operation } from '../../../../../../src/apps/vedette/compare/trial/operations.js';
 import type { PhaseMark } from '../../../../../../src/apps/vedette/compare/results.js';
 import {
@@ -43,12 +43,12 @@ describe('the time without writes', () => {
   test('of a program does not end with a reply that was under way at the fault', () => {
     const operations = writesAround(FAULT_MS + 10).filter(({ dueMs }) => dueMs < FAULT_MS);
     operations.push({ ...operations.at(-1)!, endMs: FAULT_MS + 1 });
-    expect(analyse(observationOf('sentinel', { operations, program: programOf() })).windowMs).toBeNull();
+    expect(analyze(observationOf('sentinel', { operations, program: programOf() })).windowMs).toBeNull();
   });
 
   test('of a program includes the time in which it hangs until its end', () => {
     const seen = observationOf('sentinel', { program: programOf(), endMs: 9991 });
-    expect(analyse(seen).windowMs).toBe(6000);
+    expect(analyze(seen).windowMs).toBe(6000);
   });
 
   test('covers only the measured clients and keys', () => {
@@ -57,22 +57,22 @@ describe('the time without writes', () => {
         ? { ...operation, outcome: { kind: 'acknowledged', server: OLD, isStale: false } }
         : operation;
     const operations = writesAround(2100).map(cutOff);
-    const all = analyse(observationOf('sentinel', { operations }));
-    const majority = analyse(observationOf('sentinel', { operations, measuredClients: new Set([0]) }));
+    const all = analyze(observationOf('sentinel', { operations }));
+    const majority = analyze(observationOf('sentinel', { operations, measuredClients: new Set([0]) }));
     expect(all.windowMs).toBe(20);
     expect(majority.windowMs).toBe(1120);
     // From the promotion, 1080 ms after the fault, to the end of the trial.
     expect(majority.writes.onOldMaster).toBe(96);
     const sharded = writesAround(2100).map((write) => ({ ...write, shard: Number(write.number >= 250) }));
-    const halves = analyse(observationOf('cluster', { operations: sharded }));
+    const halves = analyze(observationOf('cluster', { operations: sharded }));
     expect(halves.otherKeysWindowMs).toBe(10);
-    expect(analyse(observationOf('cluster')).otherKeysWindowMs).toBeNull();
+    expect(analyze(observationOf('cluster')).otherKeysWindowMs).toBeNull();
   });
 });
 
 describe('the phases', () => {
   test('of Sentinel come from the events that each sentinel publishes about the master', () => {
-    const { phases, promotions, attempts } = analyse(observationOf('sentinel'));
+    const { phases, promotions, attempts } = analyze(observationOf('sentinel'));
     expect(phase(phases, 'suspected')).toEqual(['sentinel-1 1010', 'sentinel-2 1020']);
     expect(phase(phases, 'confirmed')).toEqual(['sentinel-2 1030']);
     expect(phase(phases, 'elected')).toEqual(['sentinel-2 1050']);
@@ -81,7 +81,7 @@ describe('the phases', () => {
   });
 
   test('of a cluster come from the events that its nodes report about the faulted node', () => {
-    const { phases, promotions } = analyse(observationOf('cluster'));
+    const { phases, promotions } = analyze(observationOf('cluster'));
     expect(phase(phases, 'suspected')).toEqual(['node-2 1010', 'node-3 1015']);
     expect(phase(phases, 'scheduled')).toEqual(['node-4 1021']);
     expect(phase(phases, 'election')).toEqual(['node-4 1721']);
@@ -89,14 +89,14 @@ describe('the phases', () => {
   });
 
   test('end with those that clients notice', () => {
-    const { phases } = analyse(observationOf('sentinel'));
+    const { phases } = analyze(observationOf('sentinel'));
     expect(phase(phases, 'first-write')).toEqual(['clients 1101']);
     expect(phase(phases, 'clients-moved')).toEqual(['clients 1111']);
     expect(phase(phases, 'rejoined')).toEqual(['all 2500']);
   });
 
   test('include only the phases that were reached', () => {
-    const { phases } = analyse(
+    const { phases } = analyze(
       observationOf('sentinel', { operations: writesAround(Infinity), events: [], rejoinedMs: null }),
     );
     expect(phases).toEqual([]);
@@ -118,7 +118,7 @@ describe('the figures', () => {
       operations: [...writesAround(2100), stale],
       lostWrites: [97, 98],
     });
-    const { writes, reads, errors } = analyse(seen);
+    const { writes, reads, errors } = analyze(seen);
     expect(writes).toEqual({ acknowledged: 290, failed: 110, lost: 2, twice: 0, onOldMaster: 0 });
     expect(reads).toEqual({ answered: 1, failed: 0, stale: 1 });
     expect(errors).toEqual({ CLOSED: 110 });
@@ -129,7 +129,7 @@ describe('the figures', () => {
       index % 4 === 0 ? write : { ...write, shard: 1, outcome: all[0].outcome },
     );
     const shares = [observationOf('cluster'), observationOf('cluster', { operations })].map(
-      (seen) => analyse(seen).keysAffected,
+      (seen) => analyze(seen).keysAffected,
     );
     expect(shares).toEqual([1, 0.25]);
   });
@@ -138,7 +138,7 @@ describe('the figures', () => {
     const operations = writesAround(FAULT_MS).map((write, index) =>
       index === 0 ? { ...write, endMs: write.dueMs + 700 } : write,
     );
-    const { latency } = analyse(observationOf('sentinel', { operations }));
+    const { latency } = analyze(observationOf('sentinel', { operations }));
     const at = (percentile: number) => latency.find((point) => point.percentile === percentile)!.ms;
     expect(at(50)).toBeCloseTo(1, 2);
     expect(at(100)).toBeCloseTo(700, -1);
@@ -149,12 +149,12 @@ describe('the figures', () => {
       ...write,
       endMs: write.dueMs + (write.dueMs < FAULT_MS ? 1 : 500),
     }));
-    const { beforeFault } = analyse(observationOf('sentinel', { operations, writesPerSecond: 20_000 }));
+    const { beforeFault } = analyze(observationOf('sentinel', { operations, writesPerSecond: 20_000 }));
     expect([beforeFault!.writesPerSecond, beforeFault!.latency.at(-1)!.ms]).toEqual([20_000, 1]);
   });
 
   test('of throughput use the time of the outcome and begin before the fault', () => {
-    const { throughput } = analyse(observationOf('sentinel'));
+    const { throughput } = analyze(observationOf('sentinel'));
     expect(throughput.fromMs).toBe(-1000);
     expect(throughput.acknowledged.slice(0, 2)).toEqual([5, 5]);
     const down = 1000 / throughput.bucketMs + 5;

@@ -441,12 +441,12 @@ describe('files by path', () => {
     expect(process.processes.workingDirectory).toBe('/a/sub');
     process.disk.writeFileSync('../file', Buffer.from('12'));
     process.disk.appendFileSync(PATH, Buffer.from('34'));
-    const neighbour = world.createProcess('b', { host: 'a' });
-    expect(neighbour.disk.readFileSync('../a/file').toString()).toBe('1234');
-    expect(neighbour.disk.absolutePath('x/./y//../z')).toBe('/b/x/z');
-    expect(neighbour.disk.listDirectorySync('/')).toEqual(['a', 'b']);
+    const neighbor = world.createProcess('b', { host: 'a' });
+    expect(neighbor.disk.readFileSync('../a/file').toString()).toBe('1234');
+    expect(neighbor.disk.absolutePath('x/./y//../z')).toBe('/b/x/z');
+    expect(neighbor.disk.listDirectorySync('/')).toEqual(['a', 'b']);
     process.disk.renameSync(PATH, '/b/moved');
-    expect(neighbour.disk.listDirectorySync('/b')).toEqual(['moved']);
+    expect(neighbor.disk.listDirectorySync('/b')).toEqual(['moved']);
   });
 
   test('files are removed with their directory', () => {
