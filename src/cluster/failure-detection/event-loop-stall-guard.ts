@@ -83,9 +83,9 @@ export class EventLoopStallGuard {
    * none of this master's writes.
    */
   private get isExcused(): boolean {
-    const { stalls, standstillAtMs, platform } = this.server;
-    const { durationMs, endMs } = stalls.lastSlow;
-    if (!stalls.toleratesSlowCommands || !this.context.isDurable) return false;
+    const { runningCommand, standstillAtMs, platform } = this.server;
+    const { durationMs, endMs } = runningCommand.lastSlow;
+    if (!runningCommand.toleratesSlowCommands || !this.context.isDurable) return false;
     const isRecent = endMs > standstillAtMs - this.context.nodeTimeoutMs;
     return isRecent && platform.clock.monotonicMs() - durationMs <= standstillAtMs;
   }

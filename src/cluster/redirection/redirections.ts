@@ -87,7 +87,7 @@ export class Redirections implements Gate, SlotRules {
         entry !== undefined &&
         (server.pubsub.retained?.isOn === true ||
           server.ports.cluster?.targetCopies.mayExist(key) === true ||
-          server.keyHolds.has(key));
+          server.keyLocks.has(key));
       return mustExpireFirst || server.ports.cluster?.targetCopies.isPinned(key) === true;
     };
     this.removals = new StaleKeyRemovalGuard(view);

@@ -55,7 +55,7 @@ function time(client: Client): void {
   const isFrozen = server.dispatcher.deniesBlocking;
   const microseconds = isFrozen
     ? server.keyspace.nowMs * 1000
-    : wallMicroseconds(server.platform.clock, server.datasetClock.nowMs());
+    : wallMicroseconds(server.platform.clock, server.expiryClock.nowMs());
   client.reply.arrayHeader(2);
   client.reply.bulk(String(Math.floor(microseconds / 1e6)));
   client.reply.bulk(String(microseconds % 1e6));

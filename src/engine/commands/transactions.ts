@@ -58,7 +58,7 @@ function executeFrom(
     const denial = isExempt
       ? null
       : server.acl.denialFor(client, command, request, 'multi', client.database.index);
-    if (!command.isTimedInRuns) server.stalls.recordFamily(client, command, request);
+    if (!command.isTimedInRuns) server.runningCommand.recordFamily(client, command, request);
     if (denial === null) server.dispatcher.execute(client, command, request);
     else reply.error(changedRulesText(denial));
     // The replies may exceed the client's output limit. Further replies are then dropped.

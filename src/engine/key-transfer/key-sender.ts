@@ -178,13 +178,13 @@ export class KeySender {
     while (this.outgoing.popFront() !== undefined);
     this.pendingBytes = 0;
     this.killed = new Set();
-    for (const { hold } of pending) this.context.server.keyHolds.release(hold);
+    for (const { hold } of pending) this.context.server.keyLocks.release(hold);
     this.toResend = [...pending, ...this.toResend];
   }
 
   /** Releases the keys that are still held here. */
   close(): void {
-    for (const { hold } of this.takeAllPending()) this.context.server.keyHolds.release(hold);
+    for (const { hold } of this.takeAllPending()) this.context.server.keyLocks.release(hold);
   }
 
   private takeAllPending(): KeyInTransit[] {
@@ -207,7 +207,7 @@ export class KeySender {
     const replaces = (toResend ?? this.request).replaces || this.targetCopies?.mayExist(key) === true;
     // A key that expires while it is held counts as sent.
     const entry = this.database.named(key).forPeek();
-    const hold = server.keyHolds.hold(this.database, key, this.onReleased);
+    const hold = server.keyLocks.hold(this.database, key, this.onReleased);
     if (hold === null) return null;
     const isCounted = toResend !== null || this.nextKey === 0;
     if (toResend === null) this.nextKey++;
@@ -215,7 +215,7 @@ export class KeySender {
     if (this.request.removesCopies) return this.addRemoval(key, hold);
     if (!(isCounted ? entry : entry.forInspection()).exists) {
       if (this.targetCopies?.isPinned(key) === true) return this.addDeletion(key, hold);
-      server.keyHolds.release(hold);
+      server.keyLocks.release(hold);
       return 0;
     }
     this.closeAbandonedLinks();
@@ -239,7 +239,7 @@ export class KeySender {
   private addRemoval(key: string, hold: KeyHold): number {
     if (this.database.get(key) !== undefined || this.targetCopies?.isPinned(key) === true)
       return this.addDeletion(key, hold);
-    this.context.server.keyHolds.release(hold);
+    this.context.server.keyLocks.release(hold);
     return 0;
   }
 
@@ -279,7 +279,7 @@ export class KeySender {
     this.large = null;
     const entry = sent.entry === null ? null : this.database.named(key, sent.entry.table);
     if (entry?.exists !== true || entry.isExpired) {
-      server.keyHolds.release(hold);
+      server.keyLocks.release(hold);
       return 0;
     }
     messages.addHead(key, this.timeToLiveMs(entry), replaces, payload.sizeBytes);
@@ -299,7 +299,7 @@ export class KeySender {
     this.pending.pushBack(sent);
     this.pendingBytes += sizeBytes;
     // With COPY the key stays here, so writers need not wait for the target's reply.
-    if (this.request.copies) this.context.server.keyHolds.release(sent.hold);
+    if (this.request.copies) this.context.server.keyLocks.release(sent.hold);
   }
 
   private closeBatch(): void {

@@ -141,7 +141,7 @@ export class KeyTransfer implements LinkUser {
         this.recordRefused(replied, reply);
         // A durable target has stored the key, and does not know whether its replicas have it.
         if (reply.code === 'UNCONFIRMED') this.sender.markUnsettled(replied.key);
-        server.keyHolds.release(replied.hold);
+        server.keyLocks.release(replied.hold);
       } else {
         accepted.push(replied);
       }
@@ -234,7 +234,7 @@ export class KeyTransfer implements LinkUser {
     }
     if (deleted.length > 0) server.propagation.add(database.index, ['DEL', ...deleted]);
     server.ports.cluster?.slotRules.onKeysMoved();
-    for (const { hold } of keys) server.keyHolds.release(hold);
+    for (const { hold } of keys) server.keyLocks.release(hold);
     this.endUnit();
   }
 
@@ -341,12 +341,12 @@ export class KeyTransfer implements LinkUser {
   private end(errorText: string | null): void {
     this.isOver = true;
     this.timer?.cancel();
-    const { keyHolds, blocking } = this.context.server;
+    const { keyLocks, blocking } = this.context.server;
     this.recordAbandonedLink();
     this.sender.close();
     for (const { key, hold } of this.acknowledged) {
       this.sender.markUnsettled(key);
-      keyHolds.release(hold);
+      keyLocks.release(hold);
     }
     this.endUnit();
     const { client } = this;

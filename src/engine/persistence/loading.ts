@@ -64,11 +64,11 @@ export class Loading {
   }
 
   newLoader(keyspace: Keyspace, dropsExpired: boolean, overrides: Partial<LoadOptions> = {}): KeyspaceLoader {
-    const { config, datasetClock, log } = this.server;
+    const { config, expiryClock, log } = this.server;
     const options: LoadOptions = {
       verifyChecksum: config.values.rdbchecksum,
       dropsExpired,
-      nowMs: datasetClock.nowMs(),
+      nowMs: expiryClock.nowMs(),
       replacesExisting: false,
       evictionPolicy: config.values['maxmemory-policy'],
       keyDelayMicroseconds: config.values['key-load-delay'],

@@ -85,10 +85,10 @@ export class ScriptRun implements ScriptSlots {
     engine.machine.start(target, args);
     client.server.memory.process.requester = this;
     this.recordRequest(0);
-    client.server.stalls.recordScript(this.options.name);
+    client.server.runningCommand.recordScript(this.options.name);
     const { thresholdMs } = client.server.suspension;
     while (!this.advance()) {
-      client.server.stalls.check();
+      client.server.runningCommand.check();
       const isSlow = this.elapsedMs >= thresholdMs || this.work > thresholdMs * WORK_PER_MS;
       // A script in the master's stream is never suspended, because the stream must be applied in order.
       if (isSlow && thresholdMs > 0 && client.kind !== 'master') {
@@ -101,8 +101,8 @@ export class ScriptRun implements ScriptSlots {
 
   /** redis.call: returns the reply, which may be an error. */
   call(values: readonly LuaValue[], from: number, count: number, maxBytes: number): LuaValue {
-    const { stalls, dispatcher } = this.client.server;
-    stalls.checkAt(dispatcher.timing.lastTimeMs);
+    const { runningCommand, dispatcher } = this.client.server;
+    runningCommand.checkAt(dispatcher.timing.lastTimeMs);
     this.recordRequest(0);
     return this.options.engine.scriptClient.call(this, values, from, count, maxBytes);
   }
@@ -114,7 +114,7 @@ export class ScriptRun implements ScriptSlots {
   recordRequest(bytes: number): void {
     const { countedBytes } = this;
     this.baseBytes = Math.min(this.baseBytes, countedBytes);
-    this.client.server.stalls.recordScriptMemory(countedBytes - this.baseBytes + bytes);
+    this.client.server.runningCommand.recordScriptMemory(countedBytes - this.baseBytes + bytes);
   }
 
   private get countedBytes(): number {

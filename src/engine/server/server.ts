@@ -107,17 +107,17 @@ export class Server {
   readonly notifications: Notifications;
   readonly blocking: Blocking;
   readonly pause: ClientPause;
-  readonly keyHolds: MigratingKeyLocks;
-  readonly longArguments: IncrementalArgumentParsing;
+  readonly keyLocks: MigratingKeyLocks;
+  readonly argumentParsing: IncrementalArgumentParsing;
   readonly shutdown: Shutdown;
   readonly clients: Clients;
-  readonly sharedLinks = new MultiplexedProxyLinks(this);
+  readonly proxyLinks = new MultiplexedProxyLinks(this);
   readonly dispatcher: Dispatcher;
   readonly runQueue: RunQueue;
   readonly tracking: ClientSideCaching;
   readonly watching: WatchedKeys;
   readonly suspension: ScriptSuspension;
-  readonly stalls = new RunningCommandReporter(this);
+  readonly runningCommand = new RunningCommandReporter(this);
   readonly activeExpiry: ActiveExpiry;
   readonly slotDeletion: SlotDeletion;
   readonly commandLogs: CommandLogs;
@@ -141,7 +141,7 @@ export class Server {
   /** The time of this turn on a clock that never jumps, for measuring durations. */
   steadyNowMs = 0;
   readonly steadyClock: SteadyClock;
-  readonly datasetClock: ExpiryClock;
+  readonly expiryClock: ExpiryClock;
   /** Whether a migration owns the dataset, so that this server neither expires nor evicts keys. */
   isMigrating = false;
   /** Number of bytes given to the AOF since the start. The AOF updates it. */
@@ -208,7 +208,7 @@ export class Server {
     this.chunkPool = new ChunkPool(this.buffers);
     this.propagation = new Propagation(this.buffers);
     this.steadyClock = new SteadyClock(dependencies.platform.clock);
-    this.datasetClock = new ExpiryClock(dependencies.platform.clock);
+    this.expiryClock = new ExpiryClock(dependencies.platform.clock);
     this.config = dependencies.config;
     this.configWriter = new ConfigWriter(dependencies.config, dependencies.platform.disk);
     this.log = dependencies.log;
@@ -234,8 +234,8 @@ export class Server {
     );
     this.blocking = new Blocking(this);
     this.pause = new ClientPause(this);
-    this.keyHolds = new MigratingKeyLocks(this);
-    this.longArguments = new IncrementalArgumentParsing(this);
+    this.keyLocks = new MigratingKeyLocks(this);
+    this.argumentParsing = new IncrementalArgumentParsing(this);
     this.shutdown = new Shutdown({
       log: this.log,
       timers: this.platform.timers,
@@ -288,7 +288,7 @@ export class Server {
     const missing = new Set(this.portTables.flatMap((table) => table.missing)).difference(new Set(without));
     if (missing.size > 0) throw new Error(`the server lacks the ports of ${[...missing].join(', ')}`);
     this.memory.start();
-    this.stalls.start();
+    this.runningCommand.start();
     this.cronTimer.start();
   }
 
@@ -302,11 +302,11 @@ export class Server {
     this.pause.close();
     this.runQueue.close();
     this.suspension.close();
-    this.stalls.close();
+    this.runningCommand.close();
     for (const listener of this.listeners) listener.close();
     this.listeners.length = 0;
     this.clients.closeAll();
-    this.sharedLinks.closeAll();
+    this.proxyLinks.closeAll();
     for (const listener of this.closeListeners) listener();
   }
 
@@ -315,7 +315,7 @@ export class Server {
     const { clock } = this.platform;
     this.nowMs = clock.nowMs();
     const monotonicMs = clock.monotonicMs();
-    const datasetMs = this.datasetClock.at(this.nowMs, monotonicMs);
+    const datasetMs = this.expiryClock.at(this.nowMs, monotonicMs);
     // A suspended unit continues with the time at which it began.
     if (!this.dispatcher.isExecuting) this.keyspace.nowMs = datasetMs;
     const { frequency } = this.keyspace;
@@ -345,9 +345,9 @@ export class Server {
       return;
     }
     this.propagation.endSharedUnit();
-    this.stalls.endSlice(this.runQueue.sliceBeganMs, this.dispatcher.timing.lastTimeMs);
+    this.runningCommand.endSlice(this.runQueue.sliceBeganMs, this.dispatcher.timing.lastTimeMs);
     this.beforeReplies.run();
-    this.stalls.setExecuting(true);
+    this.runningCommand.setExecuting(true);
     client.flush();
     client.flushScheduled = false;
     this.clients.checkOutputLimit(client);
@@ -411,7 +411,7 @@ export class Server {
   };
 
   private finishTurn(): void {
-    this.sharedLinks.beginTurnEnd();
+    this.proxyLinks.beginTurnEnd();
     if (this.resumeList.length > 0) {
       const resuming = this.resumeList;
       this.resumeList = [];
@@ -431,7 +431,7 @@ export class Server {
       if (this.clients.measuresMemory) this.clients.remeasure(client);
     }
     if (this.clients.measuresMemory) this.clients.evictSurplus();
-    this.sharedLinks.endTurn();
+    this.proxyLinks.endTurn();
     if (this.statistics.evictedKeys !== this.evictedBeforeTurn) this.compaction.work();
     this.evictedBeforeTurn = this.statistics.evictedKeys;
     this.runQueue.endTurn();
@@ -541,8 +541,8 @@ export class Server {
       keyRemoved: (database, key) => this.blocking.keyRemoved(database, key),
       keyTouched: (database, key) => {
         this.watching.keyTouched(database, key);
-        if (!this.keyHolds.isIdle) this.keyHolds.recordChange(database, key);
-        const isHeld = !this.keyHolds.isIdle && this.keyHolds.has(key);
+        if (!this.keyLocks.isIdle) this.keyLocks.recordChange(database, key);
+        const isHeld = !this.keyLocks.isIdle && this.keyLocks.has(key);
         if (isHeld || this.ports.cluster?.targetCopies.arePossible === true)
           this.ports.cluster?.targetCopies.onKeyChanged(key, isHeld);
         this.tracking.keyTouched(key);
@@ -560,7 +560,7 @@ export class Server {
         if (!this.dispatcher.isExecuting) this.scheduleTurnEnd();
       },
       isMoving: (entry) =>
-        (!this.keyHolds.isIdle && this.keyHolds.has(entry.key)) ||
+        (!this.keyLocks.isIdle && this.keyLocks.has(entry.key)) ||
         this.ports.cluster?.messaging.defersExpiry(entry) === true,
     };
   }

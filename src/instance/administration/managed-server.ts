@@ -282,7 +282,7 @@ export class ManagedServer implements Administration {
   private handleLimits({ reply }: Client, json: string): void {
     const limits = parseJson(json, commandLimitsShape);
     if (limits === null) return reply.error('ERR Invalid limits');
-    this.server.stalls.hasBusyTimeout = limits.hasBusyTimeout;
+    this.server.runningCommand.hasBusyTimeout = limits.hasBusyTimeout;
     this.quarantine = limits.quarantine;
     reply.ok();
   }
@@ -290,7 +290,7 @@ export class ManagedServer implements Administration {
   private correctClock({ reply }: Client, json: string): void {
     const correction = parseJson(json, clockCorrectionShape);
     if (correction === null) reply.error('ERR Invalid correction');
-    else if (this.server.datasetClock.correct(correction.correctionMs, correction.computedAtMs)) reply.ok();
+    else if (this.server.expiryClock.correct(correction.correctionMs, correction.computedAtMs)) reply.ok();
     else reply.error('BUSY The correction is outdated');
   }
 

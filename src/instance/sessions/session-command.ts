@@ -211,7 +211,7 @@ function links({ server, reply, needsAuthentication }: Client, request: Request)
 
 function shareRefusal(client: Client, version: number): string | null {
   if (client.needsAuthentication) return NOAUTH;
-  if (version === FRAME_VERSION) return client.server.sharedLinks.refusalFor(client);
+  if (version === FRAME_VERSION) return client.server.proxyLinks.refusalFor(client);
   return version < FRAME_VERSION ? OLD_PROXY : 'ERR unknown version of frames';
 }
 
@@ -228,16 +228,16 @@ function share(client: Client, request: Request): void {
   const refusal = shareRefusal(client, request.safeInteger(2));
   if (refusal !== null) return client.reply.error(refusal);
   client.reply.ok();
-  client.server.sharedLinks.share(client, name);
+  client.server.proxyLinks.share(client, name);
 }
 
 function join(client: Client, request: Request): void {
   const { reply, server } = client;
   const index = request.safeInteger(3);
-  const refusal = client.needsAuthentication ? NOAUTH : server.sharedLinks.refusalFor(client);
+  const refusal = client.needsAuthentication ? NOAUTH : server.proxyLinks.refusalFor(client);
   if (refusal !== null) reply.error(refusal);
   else if (!(index > 0 && index < SUBFLOW_COUNT)) reply.error('ERR syntax error');
-  else if (server.sharedLinks.join(client, request.text(2), index)) reply.ok();
+  else if (server.proxyLinks.join(client, request.text(2), index)) reply.ok();
   else reply.error('ERR No such link');
 }
 
@@ -245,7 +245,7 @@ function join(client: Client, request: Request): void {
 function unshare({ server, reply, needsAuthentication }: Client, request: Request): void {
   if (needsAuthentication) return reply.error(NOAUTH);
   reply.ok();
-  server.sharedLinks.unshare(request.text(2));
+  server.proxyLinks.unshare(request.text(2));
 }
 
 /** SESSION WATCH needs no login, because it precedes the client's own login, and changes only this connection. */

@@ -146,10 +146,10 @@ export class SessionRecorder implements ClientSession {
   }
 
   endInput(): void {
-    const { dispatcher, sharedLinks, propagation, knobs } = this.server;
+    const { dispatcher, proxyLinks, propagation, knobs } = this.server;
     this.tagger.tagNextReply();
     const staysOpen =
-      sharedLinks.isReading && !dispatcher.isExecuting && propagation.sizeBytes < knobs.sessionOpenUnitBytes;
+      proxyLinks.isReading && !dispatcher.isExecuting && propagation.sizeBytes < knobs.sessionOpenUnitBytes;
     if (!staysOpen) return this.endUnit();
     if (this.hasWritten) this.unit.park(this);
     this.leaveUnit();

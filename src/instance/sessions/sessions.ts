@@ -325,8 +325,8 @@ export class Sessions implements RecorderOwner {
         for (const [name, count] of Object.entries(counts)) info.field(`sessions_${name}`, count);
         info.field('sessions_dropped_replies', table.droppedReplies);
         info.field('message_backlog_memory', this.messages.memoryBytes);
-        info.field('shared_links', this.server.sharedLinks.count);
-        info.field('shared_link_clients', this.server.sharedLinks.clientCount);
+        info.field('shared_links', this.server.proxyLinks.count);
+        info.field('shared_link_clients', this.server.proxyLinks.clientCount);
       },
     };
   }

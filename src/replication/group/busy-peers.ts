@@ -28,10 +28,10 @@ export class BusyPeers {
    * counts, so that a series of them cannot hide a dead peer.
    */
   excusedUntilMs(peer: string | undefined, silentSinceMs: number): number {
-    const { stalls, steadyClock } = this.server;
-    if (!stalls.toleratesSlowCommands) return -Infinity;
+    const { runningCommand, steadyClock } = this.server;
+    if (!runningCommand.toleratesSlowCommands) return -Infinity;
     const reportedAtMs = this.reportedAtMs.get(peer ?? '') ?? -Infinity;
-    const { durationMs, endMs } = stalls.lastSlow;
+    const { durationMs, endMs } = runningCommand.lastSlow;
     const shiftedMs = Math.max(silentSinceMs, reportedAtMs) + Math.ceil(durationMs);
     return Math.max(reportedAtMs, Math.min(shiftedMs, steadyClock.at(endMs)));
   }

@@ -317,8 +317,8 @@ export class WriteQuorumWait implements ReplicaConfirmation {
    * work through a backlog.
    */
   private get waitingSinceMs(): number {
-    const { heldReplies, stalls } = this.server;
-    if (!stalls.toleratesSlowCommands) return heldReplies.oldestMs;
+    const { heldReplies, runningCommand } = this.server;
+    if (!runningCommand.toleratesSlowCommands) return heldReplies.oldestMs;
     const sinceMs = Math.max(heldReplies.oldestMs, heldReplies.awaitsAof ? -Infinity : this.progressedAtMs);
     return Math.max(sinceMs, this.group.excusedUntilMs?.(sinceMs) ?? -Infinity);
   }

@@ -112,9 +112,9 @@ export class StreamApplier {
 
   /** The stream waits for its next slice, or for the end of a pause, of a script, or of the reading of a large value. */
   get isWaiting(): boolean {
-    const { pause, suspension, longArguments } = this.server;
+    const { pause, suspension, argumentParsing } = this.server;
     return (
-      this.hasYielded || pause.isActive || suspension.isActive || longArguments.isReadingFor(this.client)
+      this.hasYielded || pause.isActive || suspension.isActive || argumentParsing.isReadingFor(this.client)
     );
   }
 
@@ -139,7 +139,7 @@ export class StreamApplier {
     server.beginTurn();
     client.lastInteractionMs = server.steadyNowMs;
     const appliedBefore = this.applied;
-    server.stalls.recordBulkBytes(this.received - this.applied);
+    server.runningCommand.recordBulkBytes(this.received - this.applied);
     client.decoder.feed(chunk);
     const isHeld = this.holdInput(chunk.length);
     // CLIENT PAUSE also stops the stream from changing the dataset. The bytes are kept until the end of the pause.
@@ -170,7 +170,7 @@ export class StreamApplier {
   finish(): void {
     const { server, client } = this;
     for (let waiting = client.postponed; waiting !== null && !client.closed; waiting = client.postponed) {
-      server.longArguments.finish(client);
+      server.argumentParsing.finish(client);
       this.resume();
       // Clients are paused or a script is suspended, so the remaining commands are dropped.
       if (client.postponed === waiting) return;
@@ -199,8 +199,8 @@ export class StreamApplier {
     // The master's commands must see expired keys until its DEL arrives, because the master decides when a key expires.
     keyspace.expiryMode = 'see';
     const pipeline = Pipeline.acquire();
-    server.stalls.setReplaying(true);
-    while (!this.closed && !server.suspension.isActive && !server.longArguments.isReadingFor(client)) {
+    server.runningCommand.setReplaying(true);
+    while (!this.closed && !server.suspension.isActive && !server.argumentParsing.isReadingFor(client)) {
       if (watch.failure !== null) break;
       watch.beginCommand();
       if (!this.executeCommand(pipeline)) break;
@@ -212,7 +212,7 @@ export class StreamApplier {
         if (timing.lastTimeMs >= endMs && this.yieldTurn()) break;
       }
     }
-    server.stalls.setReplaying(false);
+    server.runningCommand.setReplaying(false);
     client.endInput();
     pipeline.release();
     runQueue.streamBudgetMs = endMs - timing.lastTimeMs;

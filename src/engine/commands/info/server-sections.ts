@@ -84,7 +84,7 @@ export function clientsSection(server: Server): InfoSection {
         'blocked_clients',
         server.blocking.blockedClients +
           server.pause.postponedCount +
-          server.keyHolds.waitingCount -
+          server.keyLocks.waitingCount -
           internalTraffic.count(({ blocked }) => blocked !== null),
       );
       info.field('tracking_clients', server.tracking.clientCount);

@@ -314,7 +314,7 @@ export class AofAppender implements PropagationSink {
       return false;
     }
     if (buffer.length === 0) return true;
-    server.stalls.recordBulkBytes(buffer.length);
+    server.runningCommand.recordBulkBytes(buffer.length);
     this.mark();
     if (server.config.values['aof-checksum']) this.seal();
     if (this.flushDelayMs > 0) server.platform.processes.blockingSleep(this.flushDelayMs);

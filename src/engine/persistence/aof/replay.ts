@@ -60,14 +60,14 @@ export class Replay {
 
   /** Runs several commands. The keyspace's time does not advance meanwhile. */
   within(run: () => void): void {
-    const { keyspace, statistics, stalls } = this.server;
+    const { keyspace, statistics, runningCommand } = this.server;
     const modeForClients = keyspace.expiryMode;
     this.server.beginTurn();
     keyspace.expiryMode = 'see';
     this.sliceEndMs = statistics.commandMilliseconds + SLICE_MS;
-    stalls.setReplaying(true);
+    runningCommand.setReplaying(true);
     run();
-    stalls.setReplaying(false);
+    runningCommand.setReplaying(false);
     const restore = (): void => {
       keyspace.expiryMode = modeForClients;
     };

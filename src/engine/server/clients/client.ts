@@ -375,11 +375,11 @@ export class Client implements ConnectionHandler {
     if (this.processing) return;
     this.processing = true;
     const { decoder, server } = this;
-    const { dispatcher, runQueue, stalls } = server;
+    const { dispatcher, runQueue, runningCommand } = server;
     const { clientEarlyFlushBytes } = server.knobs;
     const { timing } = dispatcher;
     runQueue.beginSlice(this);
-    stalls.setExecuting(true);
+    runningCommand.setExecuting(true);
     if (isResuming) this.processPostponed();
     const pipeline = Pipeline.acquire();
     let isUnpipelinedRead = false;
@@ -404,7 +404,7 @@ export class Client implements ConnectionHandler {
     }
     this.endInput();
     pipeline.release();
-    stalls.endSlice(runQueue.sliceBeganMs, timing.lastTimeMs);
+    runningCommand.endSlice(runQueue.sliceBeganMs, timing.lastTimeMs);
     runQueue.endSlice(this);
     if (this.waitList !== null)
       (this.queued ??= new QueuedInput(this)).onQueued(!isResuming && !isUnpipelinedRead);
@@ -428,7 +428,7 @@ export class Client implements ConnectionHandler {
   /** Called when no further command is executed now, before the input buffer is used again. */
   endInput(): void {
     this.server.dispatcher.timing.endRun();
-    this.server.stalls.endInput();
+    this.server.runningCommand.endInput();
     this.session?.endInput();
     if (this.blocked === null) this.request = NO_REQUEST;
   }
@@ -528,7 +528,7 @@ export class Client implements ConnectionHandler {
 
   private countOutput(bytes: number): void {
     // TLS encrypts all these bytes before the write returns.
-    this.server.stalls.recordBulkBytes(bytes);
+    this.server.runningCommand.recordBulkBytes(bytes);
     this.totalBytesOut += bytes;
     this.statistics.totalNetOutputBytes += bytes;
     this.statistics.totalWritesProcessed++;

@@ -164,8 +164,8 @@ export class Clients {
     server.monitors.delete(client);
     server.pause.forget(client);
     server.runQueue.remove(client);
-    server.longArguments.forget(client);
-    server.keyHolds.forget(client);
+    server.argumentParsing.forget(client);
+    server.keyLocks.forget(client);
     server.discardTransaction(client);
     server.blocking.release(client);
     for (const listener of server.clientCloseListeners) listener(client);

@@ -45,7 +45,7 @@ export class ConnectionAdmission implements Gate {
     const isFull =
       clients.shownCount - this.onProbation.size + (ports.cluster?.busConnections() ?? 0) >=
       config.values.maxclients;
-    if (isFull) this.server.sharedLinks.probe();
+    if (isFull) this.server.proxyLinks.probe();
     if (config.values['maxclients-exempt-users'] === '') return isFull ? 'refuse' : 'admit';
     return isFull || descriptor >= this.firstSpareDescriptor - this.reservedDescriptors
       ? 'probation'

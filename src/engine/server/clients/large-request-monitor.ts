@@ -22,7 +22,7 @@ export class LargeRequestMonitor {
   /** Called when more input arrives for a client that already has much unexecuted input. */
   onData(client: Client): void {
     const { decoder } = client;
-    this.server.stalls.recordBulkBytes(decoder.unreturnedBytes);
+    this.server.runningCommand.recordBulkBytes(decoder.unreturnedBytes);
     const command = this.server.commands.find(toLowerAscii(decoder.partialCommandName));
     if (command !== undefined) this.commands.set(client, command.name);
   }

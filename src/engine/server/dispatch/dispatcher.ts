@@ -120,7 +120,7 @@ export class Dispatcher {
     const { server } = this;
     const { command: multi, request } = pipeline;
     if (multi?.name !== 'multi' || request.count > 1 || client.transaction !== null) return false;
-    if (server.pause.isActive || !server.keyHolds.isIdle || server.monitors.size > 0) return false;
+    if (server.pause.isActive || !server.keyLocks.isIdle || server.monitors.size > 0) return false;
     const count = pipeline.countUntilExec(client);
     if (count < 0) return false;
     client.scheduleFlush();
@@ -172,7 +172,7 @@ export class Dispatcher {
       if (typeof verdict === 'string') this.reject(client, command, verdict);
       if (verdict !== false) return;
     }
-    if (!server.keyHolds.isIdle && server.keyHolds.postpones(client, command, request)) return;
+    if (!server.keyLocks.isIdle && server.keyLocks.postpones(client, command, request)) return;
     if (client.transaction !== null && command.isQueued) {
       client.transaction.add(command, request);
       const before = client.reply.pendingBytes;
@@ -180,16 +180,17 @@ export class Dispatcher {
       client.plainReplyBytes += client.reply.pendingBytes - before;
       return;
     }
-    if (command.findLongArgument !== null && server.longArguments.postpones(client, command, request)) return;
+    if (command.findLongArgument !== null && server.argumentParsing.postpones(client, command, request))
+      return;
     client.isReplying = true;
     const mayStall =
       !command.isTimedInRuns ||
       client.suspectCommands > 0 ||
       request.end - request.start > QUICK_REQUEST_BYTES;
-    const isWatched = mayStall && server.stalls.begin(client, command, request);
+    const isWatched = mayStall && server.runningCommand.begin(client, command, request);
     if (server.heldReplies.sparesPlainReplies) this.executeForGroup(client, command, request);
     else this.execute(client, command, request);
-    if (isWatched) server.stalls.end();
+    if (isWatched) server.runningCommand.end();
     client.replyWritten();
     if (!server.propagation.isEmpty) this.endUnitOf(client, command.touchesArbitraryKeys);
     if (server.blocking.hasReadyKeys) server.blocking.serveReadyKeys();
@@ -344,7 +345,7 @@ export class Dispatcher {
    * @param replyStart the pending bytes of the client's output before the reply
    */
   handleException(client: Client, command: Command, error: unknown, replyStart: number): void {
-    if (isFatal(error)) this.server.stalls.reportDanger();
+    if (isFatal(error)) this.server.runningCommand.reportDanger();
     if (client.isTrusted || client.isScript || isFatal(error)) throw error;
     const { log } = this.server;
     const text = memoryErrorOf(error);
@@ -440,7 +441,7 @@ export class Dispatcher {
   propagateUnit(client: Client, separate: boolean): void {
     const { server } = this;
     if (client.replay !== null && client.replay.failure !== null) server.propagation.discardUnit();
-    server.stalls.recordBulkBytes(server.propagation.sizeBytes);
+    server.runningCommand.recordBulkBytes(server.propagation.sizeBytes);
     server.propagation.endUnit(separate);
     client.lastWriteOffset = server.propagation.streamOffset;
     client.lastAofPosition = server.aofPosition;

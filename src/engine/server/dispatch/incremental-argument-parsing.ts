@@ -55,7 +55,7 @@ export class IncrementalArgumentParsing {
     if (argument === null) return false;
     client.postponed = argument.request;
     const tryAgain = (): void => this.server.resumeLater(client);
-    const hold = isStream ? null : this.server.keyHolds.hold(client.database, argument.key, tryAgain);
+    const hold = isStream ? null : this.server.keyLocks.hold(client.database, argument.key, tryAgain);
     if (!isStream && hold === null) return true;
     this.readings.push({ client, argument, hold });
     this.schedule();
@@ -98,6 +98,6 @@ export class IncrementalArgumentParsing {
 
   private end(reading: Reading): void {
     this.readings = this.readings.filter((other) => other !== reading);
-    if (reading.hold !== null) this.server.keyHolds.release(reading.hold);
+    if (reading.hold !== null) this.server.keyLocks.release(reading.hold);
   }
 }

@@ -159,7 +159,7 @@ export class RunQueue {
 
   private readonly serveTurn = (): void => {
     if (this.isClosed) return;
-    const { sharedLinks, propagation, platform } = this.server;
+    const { proxyLinks, propagation, platform } = this.server;
     const { spentMs } = this;
     this.turns++;
     this.spentMs = 0;
@@ -169,9 +169,9 @@ export class RunQueue {
     this.flushUnlessClosed();
     const isDataDue = this.mayServeData && this.spentMs < TURN_MS && this.data.size > 0;
     if (isDataDue && !this.barriers.needsExtraPoll(platform.clock.monotonicMs())) {
-      sharedLinks.isReading = true;
+      proxyLinks.isReading = true;
       this.serve(this.data);
-      sharedLinks.isReading = false;
+      proxyLinks.isReading = false;
       propagation.endSharedUnit();
       this.barriers.endRound(this.spentMs);
       this.flushUnlessClosed();

@@ -59,9 +59,9 @@ export class ScriptSuspension implements Gate {
 
   /** The time after which a script is suspended; 0 if it never is. */
   get thresholdMs(): number {
-    const { config, stalls, role } = this.server;
+    const { config, runningCommand, role } = this.server;
     const replyThresholdMs = config.values['busy-reply-threshold'];
-    const isEarly = stalls.toleratesSlowCommands && role === 'master';
+    const isEarly = runningCommand.toleratesSlowCommands && role === 'master';
     return isEarly ? Math.min(replyThresholdMs, EARLY_SUSPENSION_MS) : replyThresholdMs;
   }
 
@@ -69,7 +69,7 @@ export class ScriptSuspension implements Gate {
   begin(client: Client): void {
     this.active = true;
     this.isRefusing = this.thresholdMs === this.server.config.values['busy-reply-threshold'];
-    this.server.stalls.reportSlow();
+    this.server.runningCommand.reportSlow();
     // Inside EXEC the replies to the earlier commands are already written.
     if (this.server.dispatcher.deniesBlocking) client.mayHaveHalfReply = true;
     this.server.dispatcher.keepUnitOpen();
@@ -105,7 +105,7 @@ export class ScriptSuspension implements Gate {
     server.blocking.release(client);
     continuation?.();
     // The continuation may have been suspended as well.
-    server.stalls.end();
+    server.runningCommand.end();
     server.dispatcher.endSuspended(client);
     this.releaseHeld();
     if (this.isActive) return;
@@ -126,7 +126,7 @@ export class ScriptSuspension implements Gate {
 
   refusal(client: Client, command: Command, request: Request): string | null {
     if (command.allowedWhenBusy) return null;
-    if (PROBING_USERS.has(client.user.name) && this.server.stalls.toleratesSlowCommands)
+    if (PROBING_USERS.has(client.user.name) && this.server.runningCommand.toleratesSlowCommands)
       return isHarmless(command, request) ? null : this.busyText;
     return this.isRefusing ? this.busyText : null;
   }

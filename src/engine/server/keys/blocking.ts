@@ -208,7 +208,7 @@ export class Blocking {
 
   private serve(queue: WaitQueue): void {
     const { database, key } = queue;
-    const { keyHolds, dispatcher } = this.server;
+    const { keyLocks, dispatcher } = this.server;
     queue.isReady = false;
     const entry = database.named(key);
     let type = liveType(entry);
@@ -220,7 +220,7 @@ export class Blocking {
       if (type !== state.type) {
         if (!waiter.wakesOnDelete) continue;
       } else if (state.keepsWaiting?.(entry) === true) continue;
-      if (!keyHolds.isIdle && keyHolds.defersServing(state.command, state.request, database, key)) continue;
+      if (!keyLocks.isIdle && keyLocks.defersServing(state.command, state.request, database, key)) continue;
       dispatcher.executeAgain(waiter.client, state);
       type = liveType(entry.locateText(database.table, key));
     }

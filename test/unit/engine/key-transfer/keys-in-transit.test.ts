@@ -44,13 +44,13 @@ describe('while a key is in transit', () => {
     source.send(first, 'PING');
     source.send(second, 'APPEND', 'k', '-second');
     expect([first.replies(), second.replies()]).toEqual([[], []]);
-    expect(source.server.keyHolds.waitingCount).toBe(2);
+    expect(source.server.keyLocks.waitingCount).toBe(2);
     expect(pair.outcome()).toBe('OK');
     // The writers have created the key again. In a cluster a gate redirects them to the target instead.
     expect(first.replies()).toEqual([6, 'PONG']);
     expect(second.replies()).toEqual([13]);
     expect(target.call('GET', 'k')).toBe('old');
-    expect(source.server.keyHolds.waitingCount).toBe(0);
+    expect(source.server.keyLocks.waitingCount).toBe(0);
   });
 
   test('EXEC of a transaction that writes the key waits, but queueing the command does not', () => {
@@ -176,7 +176,7 @@ describe('while a key is in transit', () => {
     world.advance(1);
     expect(errorText(mover.replies()[0])).toContain('UNBLOCKED');
     expect(source.migration.runningCount).toBe(0);
-    expect(source.server.keyHolds.isIdle).toBe(true);
+    expect(source.server.keyLocks.isIdle).toBe(true);
   });
 
   test('a shutdown of the server waits until the key was moved', () => {

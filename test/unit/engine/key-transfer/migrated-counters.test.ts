@@ -99,7 +99,7 @@ class CounterRun {
     this.world.advance(100);
     this.collect();
     expect(this.writers).toEqual([]);
-    expect(this.source.server.keyHolds.isIdle).toBe(true);
+    expect(this.source.server.keyLocks.isIdle).toBe(true);
     expect(this.source.migration.runningCount).toBe(0);
     for (const [key, count] of this.acknowledged) {
       // While the source has the key, its value is the valid one.

@@ -79,7 +79,7 @@ describe('MIGRATE over a network that fails', () => {
   });
 
   function expectNothingLost(): void {
-    expect(source.server.keyHolds.isIdle).toBe(true);
+    expect(source.server.keyLocks.isIdle).toBe(true);
     expect(source.migration.runningCount).toBe(0);
     for (const key of ['a', 'b', 'c']) expect(source.call('GET', key)).toBe(key);
   }

@@ -66,7 +66,7 @@ function start(count: number, lines: string[] = [], further = {}) {
     world.until(() => clients.every(({ replies }) => replies.length > 0));
     return clients.flatMap(({ replies }) => replies.splice(0));
   };
-  return { world, proxy, clients, callAll, links: world.service(MASTER).server.sharedLinks };
+  return { world, proxy, clients, callAll, links: world.service(MASTER).server.proxyLinks };
 }
 
 const PROXY_LOGIN = { masterUsername: 'proxy', masterPassword: 'secret' };
@@ -187,14 +187,14 @@ it('a full server keeps a link that is only idle', () => {
 
 it('idle clients resume at a new master a few at a time, and one with a command passes them', () => {
   const { world, clients, callAll } = start(60);
-  const { sharedLinks } = world.service(REPLICA).server;
+  const { proxyLinks } = world.service(REPLICA).server;
   callAll('INCR n');
   world.advance(20);
   world.losePower(MASTER);
-  world.until(() => sharedLinks.clientCount > 0);
+  world.until(() => proxyLinks.clientCount > 0);
   expect(clients[59].call('INCR n')).toBe(61);
-  expect(sharedLinks.clientCount).toBeLessThan(40);
-  world.until(() => sharedLinks.clientCount === 60);
+  expect(proxyLinks.clientCount).toBeLessThan(40);
+  world.until(() => proxyLinks.clientCount === 60);
 });
 
 it('a large reply is confirmed with the next command, or soon without one', () => {

@@ -23,7 +23,7 @@ it('a link gets two further connections with its first large value, and they end
   expect(count()).toBe(before);
   client.call(['SET', 'large', LARGE]);
   group.world.advance(20_000);
-  expect([count() - before, server.sharedLinks.count]).toEqual([2, 1]);
+  expect([count() - before, server.proxyLinks.count]).toEqual([2, 1]);
   client.connection.end();
   group.world.advance(8000);
   expect(count()).toBe(before - 1);

@@ -126,11 +126,11 @@ describe.each([
     };
     run('CLIENT PAUSE 10000 WRITE', 'DEBUG SET-ACTIVE-EXPIRE 1');
     expectHidden();
-    const { keyHolds, keyspace } = host.server;
-    const hold = keyHolds.hold(keyspace.databases[0], 'h', () => undefined);
+    const { keyLocks, keyspace } = host.server;
+    const hold = keyLocks.hold(keyspace.databases[0], 'h', () => undefined);
     run('CLIENT UNPAUSE');
     expectHidden();
-    keyHolds.release(hold!);
+    keyLocks.release(hold!);
     host.advance(500);
     expect(host.propagated).toEqual(['HDEL h a']);
   });

@@ -31,8 +31,8 @@ function begin(connection: MemoryConnection, ...args: (string | number)[]): void
   connection.handler.onData(encodeRequest(args));
 }
 
-function isReading({ server: { longArguments } }: ReplicatedServer): boolean {
-  return longArguments.readingCount > 0;
+function isReading({ server: { argumentParsing } }: ReplicatedServer): boolean {
+  return argumentParsing.readingCount > 0;
 }
 
 function textOf(reply: unknown): string {
@@ -113,7 +113,7 @@ describe('while the value is read', () => {
     expect(isReading(server)).toBe(false);
     world.advance(0);
     expect(other.replies()).toEqual([1]);
-    expect(server.server.keyHolds.isIdle).toBe(true);
+    expect(server.server.keyLocks.isIdle).toBe(true);
     expect(server.call('EXISTS', 'k')).toBe(0);
   });
 
@@ -139,7 +139,7 @@ describe('an invalid payload', () => {
     server.persistence.verifiesChecksums = false;
     server.send(restorer, 'RESTORE', 'k', 0, `${payload.slice(0, 100_000)}${payload.slice(-10)}`);
     expect(textOf(restorer.replies()[0])).toBe('ERR Bad data format');
-    expect(server.server.keyHolds.isIdle).toBe(true);
+    expect(server.server.keyLocks.isIdle).toBe(true);
   });
 });
 

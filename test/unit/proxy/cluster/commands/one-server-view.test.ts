@@ -210,7 +210,7 @@ describe('commands for all shards', () => {
     other.pipeline('GET a', 'INFO', 'DBSIZE');
     client.connection.end();
     cluster.world.advance(50);
-    const countAt = (name: string): number => cluster.world.service(name).server.sharedLinks.clientCount;
+    const countAt = (name: string): number => cluster.world.service(name).server.proxyLinks.clientCount;
     expect(cluster.masters.map(countAt)).toEqual([0, 0, 1]);
   });
 
@@ -226,7 +226,7 @@ describe('commands for all shards', () => {
     for (const other of others) other.call('GET a');
     client.connection.end();
     cluster.world.advance(1100);
-    expect(servers.map(({ sharedLinks }) => sharedLinks.clientCount)).toEqual([0, 0, 3]);
+    expect(servers.map(({ proxyLinks }) => proxyLinks.clientCount)).toEqual([0, 0, 3]);
   });
 
   it('join the logs of denials', () => {
