@@ -14,7 +14,8 @@ import type { LocalServerState } from '../components/server-state-query.js';
 import type { ShardView } from '../decisions/shard-view.js';
 import { hostsIn, serverId, shardedLayoutOf } from '../model/shard-layout.js';
 import { PEER_TIMEOUT_MS, RETRY_MS } from '../timeouts.js';
-import type { ReconcileResult, Controller, ControllerContext, ControllerReport } from './controller.js';
+import type { ReconcileResult, Controller, ControllerReport } from './controller.js';
+import type { ControllerContext } from './controller-context.js';
 import { ensureCredentials } from './server-credentials.js';
 import { SlotRecovery } from './slot-recovery.js';
 

@@ -2,26 +2,12 @@
  * The interface of a controller, which starts and configures one server of a member that has a group. Plain groups and clusters have
  * different controllers. supervision/servers.ts has the overview.
  */
-import type { Proxy } from '../../proxy/proxy.js';
-import type { ConfigFileUsers } from '../access/config-file-users.js';
-import type { ConfigLedger } from '../access/config-ledger.js';
 import type { LocalGroupView } from '../decisions/local-group-view.js';
-import type { MemberName } from '../model/member-list.js';
 import type { MemberCondition } from '../model/status-conditions.js';
 import type { Report, ServerReport } from '../model/status-report.js';
-import type { ConfigurationInputs } from '../components/configuration.js';
-import type { ComponentContext, ServerProcess } from '../components/server-process.js';
+import type { ServerProcess } from '../components/server-process.js';
 import type { SlotRecovery } from './slot-recovery.js';
 import type { Witness } from './witness.js';
-
-export interface ControllerContext extends ComponentContext {
-  readonly ledger: ConfigLedger;
-  readonly fileUsers: ConfigFileUsers;
-  /** Null for a witness. */
-  proxy(): Proxy | null;
-  configurationInputs(): ConfigurationInputs;
-  lastResponseAtMs(name: MemberName): number | null;
-}
 
 export interface ReconcileResult {
   /** The components run, and the server does its job in the group. */

@@ -30,7 +30,8 @@ import { MasterAnnouncer } from '../sentinel-port/master-announcer.js';
 import { SentinelPort } from '../sentinel-port/sentinel-port.js';
 import type { Vote } from '../sentinel-port/sentinel-model.js';
 import { RETRY_MS } from '../timeouts.js';
-import type { ReconcileResult, Controller, ControllerContext, ControllerReport } from './controller.js';
+import type { ReconcileResult, Controller, ControllerReport } from './controller.js';
+import type { ControllerContext } from './controller-context.js';
 import { ensureCredentials } from './server-credentials.js';
 import { Witness } from './witness.js';
 

@@ -10,7 +10,7 @@ import { waiting, type MemberCondition } from '../model/status-conditions.js';
 import { hasSlots } from '../model/status-report.js';
 import { FAILBACK_DELAY_MS } from '../timeouts.js';
 import type { NodePlacement } from './cluster-controller.js';
-import type { ControllerContext } from './controller.js';
+import type { ControllerContext } from './controller-context.js';
 
 export class MemberListPlacement implements NodePlacement {
   private readonly conditionTimer: StatusConditionTimer<'uneven'>;

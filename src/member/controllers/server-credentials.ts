@@ -1,6 +1,6 @@
 /** Updates the passwords that a running server accepts and uses, when the client passwords or the members' secret change. */
 import type { ServerProcess } from '../components/server-process.js';
-import type { ControllerContext } from './controller.js';
+import type { ControllerContext } from './controller-context.js';
 
 /** Returns whether the server has the current passwords, or will start with them. */
 export function ensureCredentials(

@@ -20,7 +20,7 @@ import { versionRefusal } from '../../failover/protocol-version.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { GroupStateFile, GroupFileError } from '../../replication/group/group-state-file.js';
 import { isMemberName, votingMembers, votingWitness, type MemberName } from '../model/member-list.js';
-import type { ControllerContext } from './controller.js';
+import type { ControllerContext } from './controller-context.js';
 import type { VoteRequester } from '../peers/peer-port.js';
 
 export class Witness {

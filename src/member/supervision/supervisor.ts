@@ -13,12 +13,8 @@ import {
   usedBytesIn,
   type LocalServerState,
 } from '../components/server-state-query.js';
-import type {
-  ReconcileResult,
-  Controller,
-  ControllerContext,
-  ControllerReport,
-} from '../controllers/controller.js';
+import type { ReconcileResult, Controller, ControllerReport } from '../controllers/controller.js';
+import type { ControllerContext } from '../controllers/controller-context.js';
 import { minLimitOf } from '../decisions/memory-capacity.js';
 import type { LocalGroupView } from '../decisions/local-group-view.js';
 import { MasterFitnessController } from '../fitness/master-fitness-controller.js';

@@ -6,9 +6,9 @@ import { quoteBytes } from '../../base/resp/ascii.js';
 import { subjectOf } from '../../instance/administration/config-changes.js';
 import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/migration-record.js';
 import { counted } from '../../base/text/format.js';
-import { rehearse, type FlushCommand } from './checking/rollback-dry-run.js';
+import { rehearse } from './checking/rollback-dry-run.js';
 import { retrying, type MigrationContext } from './context.js';
-import { copyBack } from './copying/rollback-copy.js';
+import { copyBack, type FlushCommand } from './copying/rollback-copy.js';
 import { formatDataset, readDataset } from './dataset-identities.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
 import {

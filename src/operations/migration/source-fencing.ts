@@ -17,7 +17,8 @@ import {
   unfenceCommands,
   type FormerSettings,
 } from './source/write-fence.js';
-import { describeProblems, isMaster, type Inventory, type SourceServer } from './source/server-inventory.js';
+import { describeProblems, isMaster, type Inventory } from './source/server-inventory.js';
+import type { SourceServer } from './source/source-server.js';
 import { isOldRedis, releaseOf } from './source/legacy-redis-versions.js';
 import type { Categories } from './source/unfenced-rules.js';
 import {

@@ -5,8 +5,13 @@
  */
 import { AddressList } from './address-list.js';
 import { HashIndex } from './hash-index.js';
-import type { KeyTable } from './key-table.js';
+import type { KeyRecords } from './key-records.js';
 import { ExpiryQueue } from './expiry-queue.js';
+
+interface StoredKeys {
+  readonly records: KeyRecords;
+  hashOf(address: number): number;
+}
 
 export class RdbExtensionKeys implements Iterable<string> {
   private readonly addresses = new AddressList();
@@ -14,7 +19,7 @@ export class RdbExtensionKeys implements Iterable<string> {
   private readonly index = new HashIndex();
   private readonly times = new ExpiryQueue();
 
-  constructor(private readonly table: KeyTable) {}
+  constructor(private readonly table: StoredKeys) {}
 
   get size(): number {
     return this.addresses.length;

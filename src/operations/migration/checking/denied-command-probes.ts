@@ -2,9 +2,8 @@
 import type { HostAndPort } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
 import type { WireConnection } from '../../../client/wire/wire-connection.js';
-import type { Args } from '../../backup/taking/source-connections.js';
+import type { Args, SourceConnections } from '../../backup/taking/source-connections.js';
 import { printable } from '../../../client/printable-text.js';
-import type { MigrationSide } from '../migration-side.js';
 import { isOldRedis } from '../source/legacy-redis-versions.js';
 
 const KEY = 'vedette:probe';
@@ -91,11 +90,11 @@ export const KEY_WRITES: readonly Probe[] = ['SET', 'MSET', 'RESTORE'];
 
 /** The reason for each command that any of the servers refuses. */
 export async function denialsAt(
-  side: MigrationSide,
+  side: { readonly servers: SourceConnections },
   servers: readonly ProbedServer[],
   probes = PROBES,
 ): Promise<Denials> {
-  const lists = await Promise.all(servers.map((server) => probeServer(side, server, probes)));
+  const lists = await Promise.all(servers.map((server) => probeServer(side.servers, server, probes)));
   return new Map(lists.flat());
 }
 
@@ -106,7 +105,7 @@ export function describeDenials(denials: Denials, probes: readonly Probe[]): str
 }
 
 async function probeServer(
-  { servers }: MigrationSide,
+  servers: SourceConnections,
   { address, info }: ProbedServer,
   wanted: readonly Probe[],
 ): Promise<[Probe, string][]> {

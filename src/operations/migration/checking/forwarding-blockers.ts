@@ -4,7 +4,8 @@ import { formatAddress } from '../../../client/address.js';
 import { REVISION_SECTION } from '../../../instance/administration/acl-and-config-origins.js';
 import { isPasswordRule } from '../../../instance/administration/default-user.js';
 import type { MigrationSide, Shards } from '../migration-side.js';
-import type { Inventory, SourceServer } from '../source/server-inventory.js';
+import type { Inventory } from '../source/server-inventory.js';
+import type { SourceServer } from '../source/source-server.js';
 import type { LoginMismatch } from '../source/users-and-settings.js';
 import { isLoopbackHost } from './port-collisions.js';
 

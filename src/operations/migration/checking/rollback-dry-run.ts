@@ -2,7 +2,13 @@
 import { walk } from '../../backup/restoring/dataset.js';
 import { checkMaster, checkMemory, TargetRequirements } from '../../backup/restoring/target-checks.js';
 import type { MigrationContext } from '../context.js';
-import { maxPayloadBytesOf, snapshotOf, versionsOf, withMasters } from '../copying/rollback-copy.js';
+import {
+  maxPayloadBytesOf,
+  snapshotOf,
+  versionsOf,
+  withMasters,
+  type FlushCommand,
+} from '../copying/rollback-copy.js';
 import { asMigrationError, refuse } from '../errors.js';
 import { FunctionLibraryTransfer } from '../source/function-library-transfer.js';
 import type { Inventory } from '../source/server-inventory.js';
@@ -16,9 +22,6 @@ import {
   READS,
   type Probe,
 } from './denied-command-probes.js';
-
-/** FLUSHALL also saves an empty snapshot, so it is only used if the source refuses FLUSHDB. */
-export type FlushCommand = 'FLUSHDB' | 'FLUSHALL';
 
 /** A rollback does not usually send these commands to the source. */
 const UNUSED: readonly Probe[] = ['PSYNC', 'REPLCONF', 'FLUSHALL', 'EVAL_RO'];

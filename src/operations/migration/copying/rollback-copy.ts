@@ -11,7 +11,6 @@ import type { TargetLink } from '../../backup/restoring/target-link.js';
 import { beginDownload } from '../../backup/taking/download.js';
 import type { ServerState } from '../../backup/taking/server-state.js';
 import type { Args } from '../../backup/taking/source-connections.js';
-import type { FlushCommand } from '../checking/rollback-dry-run.js';
 import type { MigrationContext } from '../context.js';
 import { refuse } from '../errors.js';
 import type { MigrationSide } from '../migration-side.js';
@@ -21,6 +20,9 @@ import { releaseOf } from '../source/legacy-redis-versions.js';
 import type { TargetMigrationState } from '../target/target-migration-state.js';
 import { copySnapshot } from './snapshot-key-batches.js';
 import { ownerTest } from './shard-copier.js';
+
+/** FLUSHALL also saves an empty snapshot, so it is only used if the source refuses FLUSHDB. */
+export type FlushCommand = 'FLUSHDB' | 'FLUSHALL';
 
 /** @param fence the commands that fence the source; null if its writers are stopped instead */
 export function copyBack(

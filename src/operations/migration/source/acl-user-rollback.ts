@@ -11,9 +11,10 @@ import { refuse, unavailable } from '../errors.js';
 import { copiedSubjects } from '../target/acl-and-config-copy.js';
 import type { TargetMigrationState } from '../target/target-migration-state.js';
 import { saveCommands } from './write-fence.js';
-import { describeProblems, type Inventory, type SourceServer } from './server-inventory.js';
+import { describeProblems, type Inventory } from './server-inventory.js';
+import type { SourceServer, Users } from './source-server.js';
 import { releaseOf } from './legacy-redis-versions.js';
-import { isChannelRule, parseUsers, replaceUser, unfencedUsers, type Users } from './read-fence.js';
+import { isChannelRule, parseUsers, replaceUser, unfencedUsers } from './read-fence.js';
 import { isRefusal, sendToEach } from './one-off-commands.js';
 
 const digestsShape = v.array(v.strictTuple([v.string(), v.string()]));

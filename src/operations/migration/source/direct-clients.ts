@@ -4,7 +4,7 @@ import { INTERNAL_USER_PREFIX, OBSERVER_NAME } from '../../../base/resp/well-kno
 import { printable } from '../../../client/printable-text.js';
 import type { SourceConnections } from '../../backup/taking/source-connections.js';
 import { queryServer } from './one-off-commands.js';
-import type { SourceServer } from './server-inventory.js';
+import type { SourceServer } from './source-server.js';
 
 /** The client name of the connections of `vedette migrate`. */
 export const MIGRATOR_NAME = 'vedette-migrate';

@@ -1,6 +1,6 @@
 /** Clients that wait for an element or a message have passed the fence before it was set, and would wait at the source for ever. */
 import type { SourceConnections, Args } from '../../backup/taking/source-connections.js';
-import type { SourceServer } from './server-inventory.js';
+import type { SourceServer } from './source-server.js';
 import { isOldRedis } from './legacy-redis-versions.js';
 import { queryServer, sendToEach, type ServerProblem } from './one-off-commands.js';
 

@@ -8,7 +8,8 @@ import { counted } from '../../../base/text/format.js';
 import type { MigrationContext } from '../context.js';
 import { unavailable } from '../errors.js';
 import { openSlotAt, type MigrationSide } from '../migration-side.js';
-import { isMaster, type Inventory, type SourceServer } from './server-inventory.js';
+import { isMaster, type Inventory } from './server-inventory.js';
+import type { SourceServer } from './source-server.js';
 
 export interface KeyCounts {
   readonly keys: number;

@@ -8,7 +8,7 @@ import { INTERNAL_USER_PREFIX } from '../../../base/resp/well-known-names.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
 import { isPasswordRule } from '../../../instance/administration/default-user.js';
 import type { Args } from '../../backup/taking/source-connections.js';
-import type { SourceServer } from './server-inventory.js';
+import type { SourceServer, Users } from './source-server.js';
 import { isOldRedis } from './legacy-redis-versions.js';
 import {
   deniedByFence,
@@ -19,9 +19,6 @@ import {
 } from './unfenced-rules.js';
 
 export const SAVED_PREFIX = 'vedette:unfenced:';
-
-/** The rules of each user by its name, as ACL LIST has them. */
-export type Users = ReadonlyMap<string, Args>;
 
 /** Failovers depend on these channels. Members also publish the events of a sentinel. */
 const SYSTEM_CHANNELS = [`&${HELLO_CHANNEL}`, '&__vedette__:*', '&+*', '&-*'];

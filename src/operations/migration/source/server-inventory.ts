@@ -1,7 +1,7 @@
 /** Finds every server of a source that accepts writes now, or could after a failover. Changes nothing. */
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
-import { parseClusterNodes, type NodeView } from '../../../client/cluster-nodes.js';
-import { fieldsOfValue, infoFields, type InfoFields } from '../../../client/info.js';
+import { parseClusterNodes } from '../../../client/cluster-nodes.js';
+import { fieldsOfValue, infoFields } from '../../../client/info.js';
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { REVISION_SECTION } from '../../../instance/administration/acl-and-config-origins.js';
 import { FENCE } from '../../../instance/administration/unsafe-config-values.js';
@@ -9,29 +9,9 @@ import { sharedPoint } from '../../../replication/dataset/histories.js';
 import { serverFactsIn } from '../../../replication/dataset/server-facts.js';
 import type { SourceConnections } from '../../backup/taking/source-connections.js';
 import { printable } from '../../../client/printable-text.js';
-import { parseUsers, type Users } from './read-fence.js';
+import { parseUsers } from './read-fence.js';
 import { queryServer, type ServerProblem } from './one-off-commands.js';
-
-/** The values of the two directives that the fence changes. */
-export type WriteSettings = readonly [minReplicas: string, maxLagSeconds: string];
-
-export interface SourceServer {
-  readonly address: HostAndPort;
-  readonly name: string;
-  readonly info: InfoFields;
-  /** Null if the server refuses CONFIG GET. */
-  readonly settings: WriteSettings | null;
-  /** Null if the server has no ACL, or does not show it. */
-  readonly users: Users | null;
-  /** The user of this process. */
-  readonly login: string;
-  /** Whether the server has an ACL file, whose users CONFIG REWRITE does not save. */
-  readonly hasAclFile: boolean;
-  /** The server's view of the cluster; empty outside a cluster. */
-  readonly nodes: readonly NodeView[];
-  /** Whether a member of `vedette serve` manages the server. A master's settings then reach all members, and survive restarts. */
-  readonly isManaged: boolean;
-}
+import type { SourceServer } from './source-server.js';
 
 export interface Inventory {
   /** All servers that were found, starting with the given masters. */

@@ -5,7 +5,8 @@ import { printable } from '../../../client/printable-text.js';
 import { DENIAL } from '../checking/denied-command-probes.js';
 import type { MigrationContext } from '../context.js';
 import { refuse } from '../errors.js';
-import type { Inventory, SourceServer } from './server-inventory.js';
+import type { Inventory } from './server-inventory.js';
+import type { SourceServer } from './source-server.js';
 
 const POLL_MS = 20;
 const BUSY = /in progress|child process/;

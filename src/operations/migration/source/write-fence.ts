@@ -9,7 +9,7 @@ import { printable } from '../../../client/printable-text.js';
 import { FENCE } from '../../../instance/administration/unsafe-config-values.js';
 import type { MigrationRecord } from '../../../instance/migration/migration-record.js';
 import type { Args } from '../../backup/taking/source-connections.js';
-import type { SourceServer, WriteSettings } from './server-inventory.js';
+import type { SourceServer, WriteSettings } from './source-server.js';
 import { isOldRedis, releaseOf } from './legacy-redis-versions.js';
 import { hasReadFence } from './read-fence.js';
 

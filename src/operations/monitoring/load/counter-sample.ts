@@ -8,29 +8,11 @@ import { fieldsOfLines, numberIn, printableData, type Fields } from '../../../cl
 import type { InstanceProbe } from '../reading/instance-probe.js';
 import type { TopologySurvey } from '../reading/topology-survey.js';
 import type { ClientSource } from './workload-model.js';
+import type { SlowEntry } from './topology-survey.js';
 
 export interface Counts {
   readonly calls: number;
   readonly microseconds: number;
-}
-
-/** The texts are bytes. */
-export interface SlowEntry {
-  readonly id: number;
-  readonly server: string;
-  readonly atSeconds: number;
-  readonly microseconds: number;
-  readonly words: readonly string[];
-  readonly clientAddress: string;
-  readonly clientName: string;
-}
-
-/** The part of the load that the members of `vedette serve` know. */
-export interface MembersLoad {
-  readonly waits: readonly ProxyLatencyCounts[];
-  /** The group's slow log; null if no member has reported it. */
-  readonly slowLog: readonly SlowEntry[] | null;
-  readonly notes: readonly string[];
 }
 
 export interface ServerSample {

@@ -14,9 +14,9 @@ import {
   missingConsent,
   reaches,
   refusedIn,
-  type Doubt,
   type Election,
 } from './election-outcome.js';
+import type { Doubt } from './doubt.js';
 import { isVedette, numberSetting, type Candidate, type Group, type Peer } from './topology.js';
 
 export const CLUSTER_DEFAULTS = { nodeTimeoutMs: 15_000, validityFactor: 10, pingSeconds: 10 };

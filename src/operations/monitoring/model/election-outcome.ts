@@ -9,17 +9,7 @@ import { busLink } from './facts/links.js';
 import { replicaLogin } from './facts/logins.js';
 import type { GroupStatus, Verdict } from './status.js';
 import { isVedette, settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
-
-/** Something that this program could not find out. */
-export interface Doubt {
-  /** A clause that continues "It could not be checked". */
-  readonly text: string;
-  readonly members: readonly Peer[];
-  /** Whether the verdict depends on this doubt. */
-  readonly isDecisive: boolean;
-  /** The dry run was allowed, but the group has changed since. */
-  readonly isOutdated?: boolean;
-}
+import type { Doubt } from './doubt.js';
 
 export interface Election {
   readonly votes: GroupStatus['voters'];

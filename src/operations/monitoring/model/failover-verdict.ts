@@ -8,7 +8,8 @@ import { counted, formatBytes, formatDuration, listed } from '../../../base/text
 import { clusterElection } from './cluster-election-prediction.js';
 import { hasLostData } from './data-loss-guard-status.js';
 import { serverElection } from './durable-election-prediction.js';
-import { fileProblem, type Doubt, type Elect, type Election } from './election-outcome.js';
+import { fileProblem, type Elect, type Election } from './election-outcome.js';
+import type { Doubt } from './doubt.js';
 import { acceptsWrites } from './facts/observed-fact.js';
 import {
   doubtsAboutSuccessor,

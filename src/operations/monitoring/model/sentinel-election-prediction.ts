@@ -12,9 +12,9 @@ import {
   followersOf,
   missingConsent,
   refusedIn,
-  type Doubt,
   type Election,
 } from './election-outcome.js';
+import type { Doubt } from './doubt.js';
 import { isLocalReplica, isPingRefused, isReached, knownSentinelCount, viewOf } from './sentinel-views.js';
 import { isVedette, type Candidate, type Group, type Peer } from './topology.js';
 import { acknowledgementsAt, hasFailedDisk, refusesPing } from './write-availability.js';

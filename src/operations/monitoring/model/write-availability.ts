@@ -4,7 +4,7 @@ import { fieldsOfValue } from '../../../client/info.js';
 import { numberIn } from '../../../client/printable-text.js';
 import { serverFactsIn } from '../../../replication/dataset/server-facts.js';
 import { hasLostData } from './data-loss-guard-status.js';
-import type { Doubt } from './election-outcome.js';
+import type { Doubt } from './doubt.js';
 import { numberSetting, settingOf, type Group, type Server } from './topology.js';
 
 /** Why a master accepts no writes. */

@@ -11,7 +11,7 @@ import {
   printableLines,
   type Fields,
 } from '../../../client/printable-text.js';
-import type { ProbeOptions } from './instance-probe.js';
+import type { ProbeOptions } from './probe-options.js';
 import type { Facts } from './instance-queries.js';
 import type { Refusals, Rejection, Permissions, Subscriber, User } from './instance-responses.js';
 

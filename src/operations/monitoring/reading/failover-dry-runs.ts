@@ -12,7 +12,7 @@ import { keySlot } from '../../../base/resp/key-slot.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import type { DeniedCommands } from './denied-commands.js';
 import { addressIn, fieldsOfMap, printable } from '../../../client/printable-text.js';
-import type { ProbeOptions } from './instance-probe.js';
+import type { ProbeOptions } from './probe-options.js';
 import type { Facts } from './instance-queries.js';
 import type { InstanceResponse, Checks, ClusterView, WriteDryRun } from './instance-responses.js';
 import { queryPermissions, queryUserWithoutVote, type CommandProber } from './acl-permission-queries.js';

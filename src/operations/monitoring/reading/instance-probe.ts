@@ -1,40 +1,19 @@
 /** The connection to one instance, and its latest reading. An instance that does not reply delays no other probe. */
 import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
-import { loginCommand, type Credentials } from '../../../client/credentials.js';
+import { loginCommand } from '../../../client/credentials.js';
 import { ClientError, reasonOf } from '../../../client/errors.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { codeOf, isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
-import type { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import { DeniedCommands } from './denied-commands.js';
 import { numberIn, splitAddress, printable, type Fields } from '../../../client/printable-text.js';
 import { queryInstance, type SendCommand } from './instance-queries.js';
 import { FailoverDryRuns } from './failover-dry-runs.js';
-import {
-  isResponding,
-  type InstanceResponse,
-  type InstanceKind,
-  type Problem,
-  type Reading,
-} from './instance-responses.js';
+import { isResponding, type InstanceResponse, type Problem, type Reading } from './instance-responses.js';
+import type { ProbeOptions } from './probe-options.js';
 
 export type ProbePlatform = ClientPlatform & Pick<Platform, 'clock' | 'hash'>;
-
-export interface ProbeOptions {
-  readonly address: string;
-  readonly kind: InstanceKind;
-  readonly credentials: Credentials;
-  /** The only master that a sentinel is checked for; null for all. */
-  readonly masterName: string | null;
-  /** The instance has no part in a failover, so it gets no dry runs. */
-  readonly isOnlyRead?: boolean;
-  readonly clientName?: typeof OBSERVER_NAME;
-  /** The timeout for each reply. */
-  readonly timeoutMs: number;
-  /** Called when the instance closes a connection on which it has responded. */
-  readonly onDisconnect: () => void;
-}
 
 const DENIALS = new Map<string, Problem['denial']>([
   ['NOAUTH', 'no-password'],

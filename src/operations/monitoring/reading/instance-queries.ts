@@ -13,7 +13,8 @@ import {
   printableLines,
   type Fields,
 } from '../../../client/printable-text.js';
-import type { InstanceResponse, ClusterView, InstanceKind, SentinelView } from './instance-responses.js';
+import type { InstanceResponse, ClusterView, SentinelView } from './instance-responses.js';
+import type { InstanceKind } from './probe-options.js';
 
 /** Resolves to an error reply too. Rejects if the connection fails. */
 export type SendCommand = (...args: readonly string[]) => Promise<Reply>;

@@ -3,12 +3,10 @@ import type { NodeView } from '../../../client/cluster-nodes.js';
 import type { Check, CheckResult } from '../../../failover/failover-checks.js';
 import type { ReportedGroup } from '../model/managed/reported-group.js';
 import type { Fields } from '../../../client/printable-text.js';
+import type { InstanceKind } from './probe-options.js';
 
 /** `standalone`: only the given servers are read. */
 export type Mode = 'sentinel' | 'cluster' | 'standalone';
-
-/** Which queries an instance gets: those for a sentinel, for a server that sentinels monitor, or for a cluster node. */
-export type InstanceKind = 'sentinel' | 'server' | 'node';
 
 export interface Problem {
   /**

@@ -5,19 +5,13 @@ import type { Credentials } from '../../../client/credentials.js';
 import { SentinelLogins } from '../../../client/sentinel-logins.js';
 import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import { delay } from '../../../base/platform/delay.js';
-import type { MembersLoad } from '../load/counter-sample.js';
+import type { MembersLoad } from '../load/topology-survey.js';
 import { addressIn, listedReplicas, splitAddress } from '../../../client/printable-text.js';
 import type { ReportedGroup } from '../model/managed/reported-group.js';
 import { layoutServersIn } from './managed-server-addresses.js';
 import { InstanceProbe, type ProbePlatform } from './instance-probe.js';
-import type {
-  InstanceResponse,
-  LoginArgs,
-  InstanceKind,
-  Mode,
-  Reading,
-  Readings,
-} from './instance-responses.js';
+import type { InstanceResponse, LoginArgs, Mode, Reading, Readings } from './instance-responses.js';
+import type { InstanceKind } from './probe-options.js';
 
 /** A topology, and how to log in to its instances. */
 export interface Target {

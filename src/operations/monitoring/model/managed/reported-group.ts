@@ -30,7 +30,7 @@ import {
   type Report,
   type ServerReport,
 } from '../../../../member/model/status-report.js';
-import type { InstanceKind } from '../../reading/instance-responses.js';
+import type { InstanceKind } from '../../reading/probe-options.js';
 import { command, type CommandStep } from '../advice/step.js';
 import { adminCommandStep, sanitized, type AdminCommandArgs } from './admin-command-advice.js';
 
