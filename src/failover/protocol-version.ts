@@ -3,7 +3,8 @@
  * Two peers work together if their versions differ by one at most, which is what a rolling upgrade needs.
  *
  * - 7: 0.7.0. Requests, reports, introductions and votes carry the version.
- * - 8: 0.8.0. The messages lack the fields that only version 6 read.
+ * - 8: 0.8.0. The messages lack the fields that only version 6 read. New optional fields, which version 7 ignores, name a sidecar's
+ *   dataset, the founding of an empty group, and the state of backups.
  *
  * Keep what only the previous version needs in a file `version-N.ts` beside its protocol, so that the next release can delete it.
  * test/unit/failover/protocol-version.test.ts fails when a message changes, so that no change passes without a decision.

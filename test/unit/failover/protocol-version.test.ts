@@ -105,7 +105,7 @@ test('the messages change only with a decision on the protocol version', () => {
     { version: PROTOCOL_VERSION, hash },
     'Check that the previous release reads the new messages, and that this one reads its messages. ' +
       'Then describe the change in src/failover/protocol-version.ts, and record the new hash.',
-  ).toEqual({ version: 8, hash: '336b59f86c89f91a' });
+  ).toEqual({ version: 8, hash: '0f125aec7010666a' });
 });
 
 test('each minor release has its own version, and supports the previous one', () => {
