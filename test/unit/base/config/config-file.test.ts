@@ -158,7 +158,7 @@ describe('reading redis.conf', () => {
       "WARNING: 'cluster-announce-human-nodename' could not be used in cluster mode: Announced human node name contained invalid character",
     ]);
     expect(errorOf(`${line}\ncluster-enabled yes`).report()).toContain(
-      `at line 1\n>>> '${line}'\nAnnounced human node name contained invalid character\n`,
+      `at line 1\n>>> 'cluster-announce-human-nodename ***'\nAnnounced human node name contained invalid character\n`,
     );
   });
 

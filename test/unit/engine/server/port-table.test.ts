@@ -14,5 +14,5 @@ test('a server does not start without a provider that a component needs, unless 
 test('a port cannot be replaced', () => {
   const { server } = new TestServer();
   new Persistence(server);
-  expect(() => new Persistence(server)).toThrow('installed twice');
+  expect(() => server.portTable.install('persistence', server.ports.persistence!)).toThrow('installed twice');
 });
