@@ -45,7 +45,7 @@ export function openTarget(platform: Platform, flags: MigrateFlags, onWarning: W
     user: flags.user ?? login?.user,
     password: flags.password ?? login?.password,
   };
-  return openSide(platform, given, sideFlags, {}, onWarning, OBSERVER_NAME);
+  return openSide(platform, given, sideFlags, {}, onWarning);
 }
 
 export function membersIn({ to }: MigrateFlags): MemberName[] {
@@ -105,14 +105,12 @@ export function openSource(
   return openSide(platform, given, sideFlags, record, onWarning);
 }
 
-/** @param detectorName the client name that detects the topology. A proxy does not forward an observer to the source. */
 async function openSide(
   plain: Platform,
   given: readonly AddressArgument[],
   givenFlags: SideFlags,
   record: MigrationRecord,
   onWarning: Warn,
-  detectorName = MIGRATOR_NAME,
 ): Promise<MigrationSide> {
   if (given.length === 0) refuse('An address is empty.');
   if (given.some(({ database }) => database))
@@ -135,7 +133,8 @@ async function openSide(
   let members: MemberList | undefined;
   const detection: Detection = {
     platform,
-    login: { ...login, serverCredentials: namedLogin(credentials, detectorName) },
+    // An observer detects the topology, because a proxy that forwards would make its group look like the source.
+    login: { ...login, serverCredentials: namedLogin(credentials, OBSERVER_NAME) },
     queryMembers: async (address, info) => {
       const { list, topology } = await queryMembers(plain, flags, address, info);
       members = list;

@@ -51,7 +51,7 @@ export class ForwardedMigration {
   readonly log: string[] = [];
   application: Application | null = null;
   private readonly password: string;
-  private readonly from: string;
+  from: string;
   private readonly failures: unknown[] = [];
   private stepCount = 0;
 

@@ -27,6 +27,15 @@ test('the proxies forward only between `forward` and `forward --stop`', async ()
   expect(await migration.run(0, 'abort --yes')).toContain('accepts writes');
 });
 
+test("the address of a group that forwards is not taken for the source's", async () => {
+  const migration = await following();
+  await migration.run(0, 'forward');
+  migration.from = 'b';
+  for (const step of ['cutover', 'rollback --yes'])
+    expect(await migration.run(1, step)).toContain('are the same');
+  expect(migration.connect('side')('INCR', 'n')).toBe(1);
+});
+
 test('a connection keeps its login, database, name and open transaction through both switches', async () => {
   const migration = await following();
   for (const name of ['s1', 's2'])
