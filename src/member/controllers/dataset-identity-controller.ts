@@ -51,8 +51,6 @@ export class DatasetIdentityController {
   private changes: IdentityChange[] = [];
   /** The datasets that sidecars expect instead of this group's, each with the time when a sidecar last reported it. */
   private readonly expectations = new Map<string, number>();
-  /** A member that has started from its volume has not lost it, whatever a sidecar has served meanwhile. */
-  private readonly startedWithoutGroup: boolean;
 
   constructor(
     private readonly platform: Pick<Platform, 'clock' | 'random'>,
@@ -60,9 +58,7 @@ export class DatasetIdentityController {
     private readonly markerFile: MarkerFile | null,
     private readonly log: Logger,
     private readonly schedule: ReconcileScheduler,
-  ) {
-    this.startedWithoutGroup = memberDirectory.state.group === null;
-  }
+  ) {}
 
   /** The datasets of the sidecars that refuse this group. */
   get awaitedDatasets(): string[] {
@@ -177,8 +173,7 @@ export class DatasetIdentityController {
 
   private isNewerThan(ageMs: number): boolean {
     const { state, identity } = this.memberDirectory;
-    if (!this.startedWithoutGroup || state.group === null) return false;
-    return isNewAndEmpty(state.group, identity, this.platform.clock.nowMs() - ageMs);
+    return state.group !== null && isNewAndEmpty(state.group, identity, this.platform.clock.nowMs() - ageMs);
   }
 
   private isOrReplaces(id: string): boolean {
