@@ -1,5 +1,6 @@
 /** A sidecar proxy of a sharded group follows the group, whatever its nodes are. The time is virtual. */
 import { expect, test } from 'vitest';
+import { NEW_GROUP_MS } from '../../../src/member/timeouts.js';
 import { PASSWORD, processName } from '../../simulator/serve/served-world.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 import { changeLayout, untilConverged } from '../../support/sharded-group.js';
@@ -43,8 +44,13 @@ test('it sends no command to the server of another group at the address of its o
   const [master] = world.mastersOf(1);
   world.loseDisk(master);
   const others = { members: [master, 'x', 'y'], shardCount: 1 };
+  // The other group is no longer new when the sidecar meets it, because it would be withheld, and refuse commands by itself.
+  const reconnect = world.virtualWorld.network.partition(['app'], [master]);
   for (const host of others.members) world.start(host, others);
   untilReady(world, others.members);
+  for (const host of others.members)
+    for (const process of world.virtualWorld.host(host).processes) process.wallClockOffsetMs += NEW_GROUP_MS;
+  reconnect();
   // Only the other group's server answers, for longer than the sidecar waits for the known nodes.
   const heal = world.virtualWorld.network.partition(
     THREE.members.filter((host) => host !== master).map((host) => processName(host, 'server', 1)),

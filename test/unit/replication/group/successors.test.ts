@@ -108,7 +108,8 @@ describe('after a restart', () => {
     group.processOf('b').signal('SIGTERM');
     group.until(() => !group.member('b').isRunning);
     restartAlone(group, 'b');
-    expect(group.service('b').replication.group).toMatchObject({ history, isRecovering: false });
+    const restarted = group.service('b').replication.group;
+    expect([restarted.history, restarted.status().isRecovering]).toEqual([history, false]);
   });
 
   it('a new member knows the term of its first snapshot', () => {

@@ -13,6 +13,7 @@ class BusyGroup extends Group {
   constructor(names = ABC, directives: string[] = []) {
     super(names, directives);
     this.untilSafe('a');
+    this.untilWrites('a');
     names.slice(1).forEach((name, index) => this.setDistance(name, 0.1 * (index + 1)));
     this.setDistance('operator', 0.1);
     this.advance(100);
