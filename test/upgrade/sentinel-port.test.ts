@@ -78,7 +78,8 @@ test('gives the replies of the last release', () => {
     const textOf = (reply: Reply): string => JSON.stringify(withoutChanging(withoutIds(reply)));
     return lines.map((line) => [line, textOf(ask(...line.split(' ')))]);
   });
-  expect(after).toEqual(before);
+  const newParameter = '"tls-verify-hostnames","names",';
+  expect(after.map(([line, text]) => [line, text.replace(newParameter, '')])).toEqual(before);
 });
 
 test.each(['a', 'c'])('SENTINEL FAILOVER at %s hands over once while one member is not upgraded', (host) => {
