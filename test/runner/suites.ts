@@ -121,7 +121,7 @@ export const PARTS = {
   migrations: [
     ...within(
       'simulation/migration',
-      'migration datasets fence served-groups forwarding/steps forwarding/random',
+      'migration datasets fence served-groups forwarding/steps forwarding/faults forwarding/random',
     ),
     ...within(
       'integration/migration',

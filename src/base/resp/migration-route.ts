@@ -1,6 +1,7 @@
 /**
  * What the target of a migration and its proxies tell each other (docs/internals/migration.md#forwarding). A proxy sends `MIGRATION ROUTE`
- * on its control connection. It gets the route as JSON, and from then on each change as a push. The route is empty without forwarding.
+ * on its control connection. It gets the route as JSON, and from then on each change as a push. The route is empty without forwarding,
+ * and null at a server that does not lead its group.
  */
 import * as v from 'valibot';
 import { parseJson, type Shaped } from '../platform/json-schemas.js';

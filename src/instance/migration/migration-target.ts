@@ -26,7 +26,7 @@ import {
 } from './migration-record.js';
 import { ClosedTargetGate } from './closed-target-gate.js';
 import { IncompleteRestoreGate } from './incomplete-restore-gate.js';
-import { routeOf, RoutePublisher } from './route-publisher.js';
+import { RoutePublisher } from './route-publisher.js';
 import { Sweep, SWEEP_ACTIONS } from './previous-import-keys.js';
 
 const IMPORTING_ERROR =
@@ -40,7 +40,7 @@ export class MigrationTarget {
   record: MigrationRecord = {};
   private readonly gate: ClosedTargetGate;
   private readonly restores: IncompleteRestoreGate;
-  private readonly routes = new RoutePublisher();
+  private readonly routes: RoutePublisher;
   private applier: Client | null = null;
   /**
    * The sweep over the keys that is in progress, with the arguments of its command. Any other change of the record or the data aborts it.
@@ -55,14 +55,16 @@ export class MigrationTarget {
     { snapshots }: Persistence,
   ) {
     this.gate = new ClosedTargetGate(server, () => this.refusalText);
+    this.routes = new RoutePublisher(() => {
+      if (server.persistenceStatus.loading !== null || !replication.group.isLeading) return null;
+      return this.isOwner ? this.record : {};
+    });
     this.restores = new IncompleteRestoreGate(server, (client, restores) =>
       this.apply(client, Buffer.alloc(0), { restores }),
     );
     server.commands.registerUnlisted(this.commandSpec());
-    // The gate is checked again at each tick, because the member sets the dataset's id only after the data are loaded.
-    server.cronTasks.push(
-      () => (server.isMigrating || this.record.forwardsTo !== undefined) && this.updateGate(),
-    );
+    // Gate and route are checked again at each tick, because the dataset's id and the leadership come only after the data are loaded.
+    server.cronTasks.push(() => (server.isMigrating ? this.updateGate() : this.routes.publish()));
     server.info.add(INFO_ORDER.migration, {
       name: 'migration',
       title: 'Migration',
@@ -70,8 +72,15 @@ export class MigrationTarget {
       inAll: true,
       isPresent: () => server.isMigrating,
       write: (info) => {
-        const { phase = '', source = '', failure = '' } = this.record;
-        const fields = { phase, source, failure, forwarding: this.forwards };
+        const { phase = '', source = '', failure = '', operation } = this.record;
+        const fields = {
+          phase,
+          source,
+          failure,
+          switching: phase === 'importing' ? operation !== undefined : phase !== 'rolled-back',
+          forwarding: this.forwards,
+          proxy_problem: this.routes.problem.replaceAll(/[^ -~]/g, '?'),
+        };
         for (const [name, value] of Object.entries(fields)) info.field(`migration_${name}`, value);
       },
     });
@@ -273,7 +282,7 @@ export class MigrationTarget {
   private updateGate(): void {
     const { server } = this;
     const isClosed = refusesClients(this.record) && !this.isInherited;
-    this.routes.publish(this.isOwner ? routeOf(this.record) : null);
+    this.routes.publish();
     if (server.isMigrating === isClosed) return;
     server.isMigrating = isClosed;
     server.keyspace.expiryPaused = server.isMigrating || server.pause.isActive;

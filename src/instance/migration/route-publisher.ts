@@ -1,7 +1,11 @@
-/** Derives the route of the proxies from the migration record, pushes it to them, and keeps their reports for `vedette migrate`. */
+/**
+ * Derives the route of the proxies from the migration record, pushes it to them, and keeps their reports for `vedette migrate`.
+ * Only a server that leads its group states a route, because the record of one that is loading or waits for an election may be outdated.
+ */
 import { parseJson } from '../../base/platform/json-schemas.js';
 import {
   parseProxyReport,
+  parseRoute,
   ROUTE_PUSH,
   sourceShape,
   type MigrationRoute,
@@ -15,27 +19,47 @@ import type { CommandSpec } from '../../engine/server/dispatch/command.js';
 import type { MigrationRecord } from './migration-record.js';
 
 export function routeOf(record: MigrationRecord): MigrationRoute | null {
-  const { phase, forwardsTo, trial, operation, undone, unfenced } = record;
+  const { phase, forwardsTo, trial, probing, operation, undone, unfenced } = record;
   const source = forwardsTo === undefined ? null : parseJson(forwardsTo, sourceShape);
   if (source === null) return null;
   const stamp = operation ?? undone ?? '';
   if (trial !== undefined) return { destination: 'group', source, hasAllWrites: false, stamp };
-  if (phase === 'complete')
-    return { destination: 'group', source: null, hasAllWrites: unfenced === undefined, stamp };
+  if (phase === 'complete') {
+    const hasAllWrites = unfenced === undefined;
+    return { destination: 'group', source: probing === undefined ? null : source, hasAllWrites, stamp };
+  }
   const isAtSource = phase === 'rolled-back' || (phase === 'importing' && operation === undefined);
   return { destination: isAtSource ? 'source' : 'none', source, hasAllWrites: isAtSource, stamp };
 }
 
 export class RoutePublisher {
-  private json = '';
+  /** Null while this server does not lead. */
+  private json: string | null = null;
   /** The control connections of the proxies. */
   private readonly reports = new Map<Client, ProxyReport | null>();
 
-  publish(route: MigrationRoute | null): void {
-    const json = route === null ? '' : JSON.stringify(route);
+  /** @param currentRecord returns null while this server does not lead */
+  constructor(private readonly currentRecord: () => MigrationRecord | null) {}
+
+  /** Why a proxy cannot use the source although its clients belong there; empty if all can. */
+  get problem(): string {
+    if (parseRoute(this.json ?? '')?.destination !== 'source') return '';
+    const failed = this.list().proxies.find(
+      ({ report }) => report?.route === this.json && report.sourceRunId === null,
+    );
+    return failed === undefined ? '' : `${failed.address}: ${failed.report?.problem}`;
+  }
+
+  publish(): void {
+    const record = this.currentRecord();
+    const route = record && routeOf(record);
+    const json = record && (route === null ? '' : JSON.stringify(route));
     if (json === this.json) return;
     this.json = json;
+    if (json === null) return;
     for (const client of this.connections()) {
+      // A proxy that has reported no route has none to give up, so an ordinary failover pushes nothing.
+      if (json === '' && this.reports.get(client) === null) continue;
       client.reply.arrayHeader(2);
       client.reply.bulk(ROUTE_PUSH);
       client.reply.bulk(json);
@@ -73,17 +97,20 @@ export class RoutePublisher {
     if (client.needsAuthentication) return reply.error('NOAUTH Authentication required.');
     const report = request.count === 3 ? parseProxyReport(request.text(2)) : null;
     if (request.count > 2 && report === null) return reply.error('ERR syntax error');
+    this.publish();
     if (!this.reports.has(client)) this.forgetClosed();
     this.reports.set(client, report ?? this.reports.get(client) ?? null);
-    reply.bulk(this.json);
+    if (this.json === null) reply.nullBulk();
+    else reply.bulk(this.json);
   }
 
   private list(): ProxyList {
+    this.publish();
     const proxies = this.connections().map((client) => ({
       address: addressOf(client.connection, 'remote'),
       report: this.reports.get(client) ?? null,
     }));
-    return { route: this.json, proxies };
+    return { route: this.json ?? '', proxies };
   }
 
   private connections(): Client[] {

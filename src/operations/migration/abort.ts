@@ -7,11 +7,10 @@ import {
   type MigrationRecord,
 } from '../../instance/migration/migration-record.js';
 import { counted } from '../../base/text/format.js';
-import { retrying, type MigrationContext, type TargetContext } from './context.js';
+import { retrying, type Confirm, type MigrationContext, type TargetContext } from './context.js';
 import { asMigrationError, refuse } from './errors.js';
 import { isSameDeployment, SourceIdentity } from './source-identity.js';
 import { DataLossChecks } from './data-loss-checks.js';
-import type { Confirm } from './rollback.js';
 import type { MigrationSide } from './migration-side.js';
 import { EMPTYING } from './target/import-lock.js';
 import { describeClone } from './target/clone-detection.js';

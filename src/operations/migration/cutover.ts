@@ -3,7 +3,6 @@
  * it a failure removes the fence again, and after it a repetition only opens the other shards.
  */
 import { formatAddress } from '../../client/address.js';
-import { listed } from '../../base/text/format.js';
 import {
   cleared,
   ID_LENGTH,
@@ -12,7 +11,8 @@ import {
 } from '../../instance/migration/migration-record.js';
 import { memoryError } from './checking/target-memory-capacity.js';
 import { INCOMPLETE_SOURCE } from './checking/preflight-rules.js';
-import { retrying, type MigrationContext } from './context.js';
+import { readFenceGaps } from './checking/denied-command-probes.js';
+import { expectNoInterruption, retrying, type MigrationContext } from './context.js';
 import { FullResyncGuard } from './copying/full-resync-guard.js';
 import { reasonForFullSync } from './copying/partial-resync-decision.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
@@ -20,10 +20,11 @@ import {
   expectFenceable,
   expectNoForeignFence,
   expectOneMaster,
-  expectStrongFence,
+  expectLastingFence,
   NO_FENCE,
   refuseForeignFence,
-  refuseWeakFence,
+  refuseReadableSource,
+  refuseUnsavedFence,
   setFence,
   undoCutover,
   UNDOING,
@@ -40,7 +41,7 @@ import type { SourceServer } from './source/source-server.js';
 import { AclUserRollback } from './source/acl-user-rollback.js';
 import { dismissWaitingClients } from './source/disconnect-blocked-clients.js';
 import { directClientsOf, type DirectClients } from './source/direct-clients.js';
-import { awaitProxies } from './target/proxy-reports.js';
+import { awaitClientsAt, censusAfterSwitch, type ProxyCensus } from './target/proxy-reports.js';
 import { writeCounters } from './source/write-counters.js';
 import { copyAccess, planAccess } from './target/acl-and-config-copy.js';
 import { catchUp } from './target/replication-catch-up.js';
@@ -54,9 +55,6 @@ import { expectEqual } from './verifying/difference-messages.js';
 /** The source is only fenced when the target catches up this quickly, because writes pause for about as long. */
 const LAG_LIMIT_MS = 500;
 
-/** A proxy that has not left the source by then meets the fence instead. */
-const HOLD_LIMIT_MS = 500;
-
 const START_AGAIN = 'If the source is right, delete the copy with `vedette migrate abort`, and start again.';
 const COPY_AGAIN = 'Stop the writers, and run `vedette migrate copy` again.';
 const INCOMPLETE_SCAN = 'The copy by SCAN is not complete. Run `vedette migrate copy` again.';
@@ -64,7 +62,7 @@ const INCOMPLETE_SCAN = 'The copy by SCAN is not complete. Run `vedette migrate 
 export interface CutoverOptions extends FenceOptions {
   readonly verifies: boolean;
   readonly isSourceLost: boolean;
-  /** The operator accepts a fence that a restart removes, or that scripts can pass. */
+  /** The operator accepts a fence that a restart removes, or that reads and scripts can pass. */
   readonly allowsWeakFence?: boolean;
   /** The operator accepts that the target's user default lacks the restrictions of the source's. */
   readonly allowsWiderDefault?: boolean;
@@ -73,8 +71,8 @@ export interface CutoverOptions extends FenceOptions {
 export interface CutoverResult extends FenceReport {
   /** The time in which neither side accepted writes; null if that began before this run. */
   readonly pauseMs: number | null;
-  /** Whether the proxies have moved their clients from the source to the target. */
-  readonly wasForwarding: boolean;
+  /** Null unless the proxies had to move their clients from the source to the target. */
+  readonly proxies: ProxyCensus | null;
   /** The applications that were connected to the source itself when it was fenced; null if that is unknown. */
   readonly directClients: readonly DirectClients[] | null;
 }
@@ -107,6 +105,8 @@ export class Cutover {
       const { phase, operation } = state.first;
       if (phase === undefined)
         refuse('The target has no migration. Start one with `vedette migrate follow`.');
+      // Only a cutover that has not begun its commit can end at any time.
+      if (this.options.isSourceLost || phase !== 'importing') context.interruption?.defer();
       if (this.options.isSourceLost) await retrying(context, () => this.openWithoutSource());
       else if (phase === 'rolled-back')
         refuse('The migration was rolled back. To start again, use `vedette migrate abort`.');
@@ -123,7 +123,8 @@ export class Cutover {
           text: `Blocked clients may go on waiting at ${describeProblems(problems)}. Restart them.`,
         });
       const wasForwarding = isForwarding(state.first) && phase !== 'complete';
-      return { pauseMs, wasForwarding, directClients: this.directClients, ...this.report };
+      const proxies = wasForwarding ? await censusAfterSwitch(context, 'target') : null;
+      return { pauseMs, proxies, directClients: this.directClients, ...this.report };
     } finally {
       this.ending.abort();
       await this.following;
@@ -183,7 +184,10 @@ export class Cutover {
     const widening = options.allowsWiderDefault === true ? null : (await planAccess(context, state)).widening;
     if (widening !== null) refuse(widening);
     if (options.areWritersStopped) this.counters = await writeCounters(context.source);
-    else if (options.allowsWeakFence !== true) await expectStrongFence(context, inventory);
+    else {
+      this.expectNoReads(await readFenceGaps(context.source, inventory), state);
+      if (options.allowsWeakFence !== true) await expectLastingFence(context, inventory);
+    }
     await this.expectCapacity(state);
   }
 
@@ -206,20 +210,27 @@ export class Cutover {
     const { context, options, operation } = this;
     const before = await TargetMigrationState.read(context.target);
     if (before.first.phase === 'complete') return await before.open();
+    expectNoInterruption(context);
     this.expectNoOtherOperation(before, interrupted);
     const present = await this.refreshed(inventory, before);
     expectNoOpenSlot(present);
     const begun = { operation, users: await AclUserRollback.digests(context, before), ...before.owner };
+    context.interruption?.defer();
     this.mayBeFenced = true;
     if (!options.areWritersStopped) this.fencedAtMs ??= context.platform.clock.monotonicMs();
     await before.update(0, begun);
-    if (isForwarding(before.first)) await this.awaitHold(before);
+    // The recorded operation makes the proxies hold new commands. One that is late meets the fence.
+    if (isForwarding(before.first)) await awaitClientsAt(context, before, 'target');
     this.directClients ??= await directClientsOf(context.source.servers, present.servers);
     if (!options.areWritersStopped) {
       this.report = await setFence(context, before, present);
       this.fenced = present.servers;
-      if (options.allowsWeakFence !== true)
-        refuseWeakFence(present, this.report.unsaved, this.report.scriptable);
+      const { readable, unsaved } = this.report;
+      this.expectNoReads(
+        readable.map((name) => `${name} refuses to change its users`),
+        before,
+      );
+      if (options.allowsWeakFence !== true && unsaved.length > 0) refuseUnsavedFence(unsaved.join(', '));
     }
     const isScriptable = this.report.scriptable.length > 0;
     if (isScriptable) this.counters = await writeCounters(context.source);
@@ -238,19 +249,14 @@ export class Cutover {
     )
       refuse('A client still writes to the source. Stop it, and run the cutover again.');
     this.expectNoOtherOperation(state, operation);
+    expectNoInterruption(context);
     await state.open({ quiet: this.counters ?? '' });
   }
 
-  /** The recorded operation makes the proxies hold new commands. Each reports when those in flight have their replies. */
-  private async awaitHold(state: TargetMigrationState): Promise<void> {
-    const { pending } = await awaitProxies(this.context, state, HOLD_LIMIT_MS, ({ usesSource }) =>
-      usesSource ? 'it has commands in flight' : null,
-    );
-    if (pending.length > 0)
-      this.context.onEvent({
-        event: 'warning',
-        text: `These proxies have not left the source, and follow when they meet its fence: ${listed(pending, 5)}.`,
-      });
+  /** No flag accepts a readable source while the proxies forward, because the group's address would give stale replies. */
+  private expectNoReads([gap]: readonly string[], { first }: TargetMigrationState): void {
+    if (gap !== undefined && (isForwarding(first) || this.options.allowsWeakFence !== true))
+      refuseReadableSource(gap, isForwarding(first));
   }
 
   /** Repeats a cutover after its commit, or to cancel an uncommitted rollback. A restart may have removed the fence. */

@@ -7,9 +7,11 @@ import { RestoreError } from '../backup/restoring/errors.js';
  * - `UNAPPLIED`: a server cannot apply a write
  * - `DIFFERENT`: the two sides have different data
  * - `CONFLICT`: another process has changed the state of the migration
+ * - `INTERRUPTED`: a signal has ended the step before its commit
  * - `UNAVAILABLE`: a server is unreachable or failing over, so another attempt may succeed
  */
-export type MigrationErrorCode = 'REFUSED' | 'UNAPPLIED' | 'DIFFERENT' | 'CONFLICT' | 'UNAVAILABLE';
+export type MigrationErrorCode =
+  'REFUSED' | 'UNAPPLIED' | 'DIFFERENT' | 'CONFLICT' | 'INTERRUPTED' | 'UNAVAILABLE';
 
 export class MigrationError extends Error {
   override readonly name = 'MigrationError';

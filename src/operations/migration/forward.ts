@@ -3,24 +3,27 @@
  * so that no client reaches a wrong server, or waits for one that its proxy cannot use.
  */
 import { bytesFromText } from '../../base/resp/ascii.js';
-import type { ForwardingSource } from '../../base/resp/migration-route.js';
+import type { ForwardingSource, ProxyReport } from '../../base/resp/migration-route.js';
 import { listed } from '../../base/text/format.js';
 import { formatAddress } from '../../client/address.js';
 import { ReplyError } from '../../client/reply.js';
 import { isForwarding, MIGRATION_COMMAND } from '../../instance/migration/migration-record.js';
-import { forwardingBlockers, forwardingWarnings } from './checking/forwarding-blockers.js';
-import { retrying, type MigrationContext, type TargetContext } from './context.js';
+import { forwardingBlockers, forwardingWarnings, loginBlockers } from './checking/forwarding-blockers.js';
+import { readFenceGaps } from './checking/denied-command-probes.js';
+import { retrying, type Confirm, type MigrationContext, type TargetContext } from './context.js';
 import { refuse, unavailable } from './errors.js';
-import type { Confirm } from './rollback.js';
 import { SourceIdentity } from './source-identity.js';
+import type { Inventory } from './source/server-inventory.js';
+import { loginMismatches } from './source/users-and-settings.js';
 import { copyAccess, planAccess } from './target/acl-and-config-copy.js';
-import { awaitProxies, type ProxyCensus } from './target/proxy-reports.js';
+import { ANSWER_LIMIT_MS, awaitProxies, type ProxyCensus } from './target/proxy-reports.js';
 import { targetError, TargetMigrationState } from './target/target-migration-state.js';
 
 /** A proxy's first connection to the source, including the discovery by sentinels, takes less than this. */
 const CONNECT_LIMIT_MS = 3000;
 const MAX_LISTED = 5;
-const NO_FORWARDING = { forwardsTo: '', trial: '' };
+const OR_STOP = 'Correct that, or end the forwarding with `vedette migrate forward --stop`.';
+const NO_FORWARDING = { forwardsTo: '', trial: '', probing: '' };
 
 export interface ForwardResult {
   readonly proxies: number;
@@ -39,7 +42,7 @@ export async function forward(context: MigrationContext): Promise<ForwardResult>
     const isReached = async (): Promise<boolean> =>
       (await awaitConnections(context, state)).pending.length === 0;
     if (wasOn && phase === 'complete')
-      return { proxies: (await awaitRoute(context, state)).count, isActive: false };
+      return { proxies: await expectProxiesReachSource(context, state), isActive: false };
     // Proxies that forward keep their route if it works, because another one would disconnect the clients that have written.
     if (!wasOn || !(await isReached()))
       await state.update(0, { forwardsTo: JSON.stringify(describe(context)), trial: wasOn ? '' : '1' });
@@ -47,14 +50,69 @@ export async function forward(context: MigrationContext): Promise<ForwardResult>
     if (count === 0 || pending.length > 0) {
       if (!wasOn) await state.update(0, NO_FORWARDING);
       if (count === 0) unavailable('No proxy is connected to the target. Its members may need an upgrade.');
-      refuse(
-        `These proxies cannot use the source: ${listed(pending, MAX_LISTED)}. They log in at its servers and sentinels with their password for the group. Forwarding is ${wasOn ? 'still on' : 'off'}.`,
-      );
+      refuse(`${describeFailures(pending)} Forwarding is ${wasOn ? 'still on' : 'off'}.`);
     }
     await state.update(0, { trial: '' });
-    await awaitRoute(context, state);
+    await awaitProxies(context, state, CONNECT_LIMIT_MS, () => null);
     return { proxies: count, isActive: phase !== 'complete' };
   });
+}
+
+/**
+ * Refuses a rollback that would send the proxies, or the logins of their clients, to a source that does not accept them.
+ * @param returned the users that the rollback gives to the source
+ */
+export async function expectWayBack(
+  context: MigrationContext,
+  inventory: Inventory,
+  returned: readonly string[],
+): Promise<void> {
+  const state = await TargetMigrationState.read(context.target);
+  if (!isForwarding(state.first)) return;
+  const [ofTarget, ofSource] = await Promise.all([
+    context.target.servers.pipeline(state.shards.masters[0].address, [['ACL', 'LIST']]),
+    context.source.servers.pipeline(inventory.servers[0].address, [['ACL', 'LIST']]),
+  ]);
+  // A user that only the target has gets the rollback's own warning.
+  const logins = loginMismatches(ofTarget[0], ofSource[0]).filter(
+    ({ user, overlap }) =>
+      overlap === 'none' && !returned.includes(user) && inventory.servers[0].users?.has(user) === true,
+  );
+  const blockers = loginBlockers({ ...context, inventory, logins });
+  if (blockers.length > 0) refuse(`The proxies cannot forward. ${blockers.join(' ')} ${OR_STOP}`);
+  await expectProxiesReachSource(context, state);
+}
+
+/** For proxies whose forwarding is on, while they send no client to the source. Resolves to their number. */
+async function expectProxiesReachSource(
+  context: MigrationContext,
+  state: TargetMigrationState,
+): Promise<number> {
+  const recorded = state.first.forwardsTo ?? '';
+  // A connection that a killed step has left open would prove no login.
+  if (state.first.probing !== undefined) {
+    await state.update(0, { probing: '' });
+    await awaitProxies(context, state, ANSWER_LIMIT_MS, () => null);
+  }
+  let failed: readonly string[] = [];
+  // The source may have other addresses by now, or need a login.
+  for (const forwardsTo of new Set([recorded, JSON.stringify(describe(context))])) {
+    await state.update(0, { forwardsTo, probing: '1' }, { forwardsTo: recorded });
+    // A proxy that does not answer is no evidence, and must not prevent a rollback.
+    const census = await awaitConnections(context, state, ANSWER_LIMIT_MS);
+    ({ failed } = census);
+    await state.update(
+      0,
+      { forwardsTo: failed.length === 0 ? forwardsTo : recorded, probing: '' },
+      { forwardsTo },
+    );
+    if (failed.length === 0) return census.count;
+  }
+  return refuse(`${describeFailures(failed)} ${OR_STOP}`);
+}
+
+function describeFailures(proxies: readonly string[]): string {
+  return `These proxies cannot use the source: ${listed(proxies, MAX_LISTED)}. They log in at its servers and sentinels with their password for the group.`;
 }
 
 /** @throws MigrationError */
@@ -81,7 +139,15 @@ async function expectForwardable(context: MigrationContext): Promise<string[]> {
   await new SourceIdentity(source, state).expect(await source.shards(), inventory);
   if (phase === 'importing') await copyAccess(context, state);
   const { logins } = await planAccess(context, state);
-  const blockers = forwardingBlockers({ source, target, inventory, targetShards: state.shards, logins });
+  const readable = await readFenceGaps(source, inventory);
+  const blockers = forwardingBlockers({
+    source,
+    target,
+    inventory,
+    targetShards: state.shards,
+    logins,
+    readable,
+  });
   if (blockers.length > 0) refuse(`The proxies cannot forward. ${blockers.join(' ')}`);
   return forwardingWarnings(logins);
 }
@@ -110,18 +176,16 @@ function describe({ source: { access, hints } }: MigrationContext): ForwardingSo
 async function awaitConnections(
   context: MigrationContext,
   state: TargetMigrationState,
+  answerLimitMs = CONNECT_LIMIT_MS,
 ): Promise<ProxyCensus> {
   const masterRunId = async (): Promise<string> =>
     (await context.source.shards()).masters[0].info.get('run_id') ?? '';
   const runId = await masterRunId();
-  const census = await awaitProxies(context, state, CONNECT_LIMIT_MS, ({ sourceRunId, problem }) => {
+  const problemIn = ({ sourceRunId, problem }: ProxyReport): string | null => {
     if (sourceRunId === null) return problem;
     return sourceRunId === runId ? null : 'it reaches another server, or may not send INFO';
-  });
+  };
+  const census = await awaitProxies(context, state, CONNECT_LIMIT_MS, problemIn, answerLimitMs);
   if (census.pending.length > 0 && runId !== (await masterRunId())) unavailable('the source has failed over');
   return census;
-}
-
-function awaitRoute(context: MigrationContext, state: TargetMigrationState): Promise<ProxyCensus> {
-  return awaitProxies(context, state, CONNECT_LIMIT_MS, () => null);
 }

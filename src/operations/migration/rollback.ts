@@ -7,10 +7,11 @@ import { subjectOf } from '../../instance/administration/config-changes.js';
 import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/migration-record.js';
 import { counted } from '../../base/text/format.js';
 import { rehearse } from './checking/rollback-dry-run.js';
-import { retrying, type MigrationContext } from './context.js';
+import { expectNoInterruption, retrying, type Confirm, type MigrationContext } from './context.js';
 import { copyBack, type FlushCommand } from './copying/rollback-copy.js';
 import { formatDataset, readDataset } from './dataset-identities.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
+import { expectWayBack } from './forward.js';
 import {
   expectFenceable,
   expectNoForeignFence,
@@ -50,9 +51,6 @@ interface Rehearsal {
   readonly counters: string | null;
 }
 
-/** Resolves if the operator agrees to what the sentences describe, and rejects otherwise. */
-export type Confirm = (consequence: string) => Promise<void>;
-
 /** `undone`: the cutover was not committed, so no data had to be copied. */
 export type RollbackOutcome = 'rolled-back' | 'undone' | 'unchanged';
 
@@ -79,6 +77,8 @@ export class Rollback {
       // A server that was down during an undo has kept its fence.
       const hasFence = inventory.servers.some((server) => hasMigrationFence(server, state.first));
       if (operation === undefined && !hasFence) return 'unchanged';
+      await retrying(context, () => expectWayBack(context, inventory, []));
+      context.interruption?.defer();
       return (await undoCutover(context, operation ?? UNDOING)) ? 'undone' : await this.run();
     }
     const copiesAgain =
@@ -101,6 +101,7 @@ export class Rollback {
       await this.promptOperator(state, inventory);
       await this.replaceData(state.first, rehearsal);
     }
+    context.interruption?.defer();
     await retrying(context, () => this.release());
     return 'rolled-back';
   }
@@ -138,6 +139,7 @@ export class Rollback {
     const { source, target } = context;
     const keys = await retrying(context, async () => source.keyCount(await source.shards()));
     const users = await retrying(context, () => AclUserRollback.plan(context, state, inventory));
+    await retrying(context, () => expectWayBack(context, inventory, users.returned));
     for (const name of users.missing)
       context.onEvent({
         event: 'warning',
@@ -150,6 +152,7 @@ export class Rollback {
 
   /** @param before the record before the operator was asked */
   private async replaceData(before: MigrationRecord, rehearsal: Rehearsal): Promise<void> {
+    this.context.interruption?.defer();
     try {
       await retrying(this.context, () => this.copyAndCommit(before, rehearsal));
     } catch (thrown) {
@@ -196,6 +199,7 @@ export class Rollback {
     // The target's clients may have written something that the source cannot take.
     const isRehearsed = counters !== null && counters === (await writeCounters(target));
     if (!isRehearsed) await rehearse(context, inventory, usesFence);
+    expectNoInterruption(context);
     await this.returnUsers(state);
     this.hasChangedSource = true;
     await copyBack(
@@ -219,6 +223,7 @@ export class Rollback {
     const filled = formatDataset(await readDataset(source, shards));
     await (await SnapshotRefresh.of(context, inventory)).renew();
     if (runsOf(await source.shards()) !== runsOf(shards)) unavailable('a master of the source has changed');
+    expectNoInterruption(context);
     await state.update(0, { phase: 'releasing', refilled: filled });
   }
 

@@ -3,6 +3,7 @@ import { formatAddress } from '../../client/address.js';
 import { rangesOf } from '../../client/cluster-nodes.js';
 import type { Reply } from '../../client/reply.js';
 import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/migration-record.js';
+import { UNSTOPPED_PROXY } from './checking/forwarding-blockers.js';
 import { retrying, type MigrationContext } from './context.js';
 import { refuse, unavailable } from './errors.js';
 import type { MigrationSide } from './migration-side.js';
@@ -35,7 +36,7 @@ import { TargetMigrationState } from './target/target-migration-state.js';
 export const UNDOING = 'undoing';
 
 const WEAK_FENCE_CONSENT =
-  'To accept that applications may write there after the cutover, and lose those writes, add --allow-weak-fence.';
+  'To accept that applications may use it after the cutover, with stale reads and lost writes, add --allow-weak-fence.';
 
 export interface FenceOptions {
   /** The operator has stopped the source's writers, so it gets no fence. */
@@ -109,35 +110,30 @@ export function expectOneMaster({ servers }: Inventory): void {
 }
 
 /** Saves the current configuration, to find out before writes pause whether the fence could be saved. */
-export async function expectStrongFence({ source }: MigrationContext, inventory: Inventory): Promise<void> {
-  const { servers } = inventory;
+export async function expectLastingFence(
+  { source }: MigrationContext,
+  { servers }: Inventory,
+): Promise<void> {
   const failures = await sendToEach(source.servers, servers, saveCommands);
   if (!failures.every(isRefusal)) unavailable(`${describeProblems(failures)} cannot be fenced.`);
-  const scriptable = servers
-    .filter(({ info, users }) => isOldRedis(info) && users === null)
-    .map(({ name }) => name);
-  refuseWeakFence(inventory, failures.length === 0 ? [] : [describeProblems(failures)], scriptable);
+  if (failures.length > 0) refuseUnsavedFence(describeProblems(failures));
   const [doubt] = servers.flatMap((server) => doubtAboutRestart(server) ?? []);
   if (doubt !== undefined) refuse(`${doubt} Plan to stop the server for good. ${WEAK_FENCE_CONSENT}`);
 }
 
-/** Refuses a fence that cannot be saved, or that scripts can pass at a server where scripts have run. */
-export function refuseWeakFence(
-  { servers }: Inventory,
-  unsaved: readonly string[],
-  scriptable: readonly string[],
-): void {
-  if (unsaved.length > 0)
-    refuse(
-      `A restart would remove the fence of ${unsaved.join(', ')}, because it cannot be saved. Give the server a writable configuration file, or plan to stop it for good. ${WEAK_FENCE_CONSENT}`,
-    );
-  const inUse = servers.find(
-    ({ name, info }) => scriptable.includes(name) && info.get('number_of_cached_scripts') !== '0',
+export function refuseUnsavedFence(servers: string): never {
+  refuse(
+    `A restart would remove the fence of ${servers}, because it cannot be saved. Give the server a writable configuration file, or plan to stop it for good. ${WEAK_FENCE_CONSENT}`,
   );
-  if (inUse !== undefined)
-    refuse(
-      `${inUse.name} has scripts, and the fence cannot stop their writes without an ACL before Redis 7.0. Stop the clients that run them. ${WEAK_FENCE_CONSENT}`,
-    );
+}
+
+/** @param gap why the fence cannot stop the reads of a server */
+export function refuseReadableSource(gap: string, isForwarding: boolean): never {
+  refuse(
+    isForwarding
+      ? `${gap}, ${UNSTOPPED_PROXY} Allow the ACL commands, or give another --source-user.`
+      : `${gap}, so the fence cannot stop its reads, or before Redis 7.0 its scripts. Allow the ACL commands, or stop its clients. ${WEAK_FENCE_CONSENT}`,
+  );
 }
 
 export function expectNoForeignFence({ servers }: Inventory, record: MigrationRecord): void {

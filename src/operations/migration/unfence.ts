@@ -1,7 +1,6 @@
 /** The step `unfence`: opens a source whose target is lost, so that no rollback can do it. */
-import { retrying, type MigrationContext } from './context.js';
+import { retrying, type Confirm, type MigrationContext } from './context.js';
 import { unfence } from './source-fencing.js';
-import type { Confirm } from './rollback.js';
 import { isFenced } from './source/write-fence.js';
 import { describeProblems } from './source/server-inventory.js';
 import { hasReadFence } from './source/read-fence.js';

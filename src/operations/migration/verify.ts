@@ -3,7 +3,7 @@
  * difference if it lasts while the target catches up and the source's value stays the same.
  */
 import { delay } from '../../base/platform/delay.js';
-import { retrying, type MigrationContext } from './context.js';
+import { expectNoInterruption, retrying, type MigrationContext } from './context.js';
 import { unavailable } from './errors.js';
 import { expectTwoSides, SourceIdentity } from './source-identity.js';
 import { IndependentKeyCount } from './source/independent-key-count.js';
@@ -128,6 +128,7 @@ class Verifier {
   private async compareAll(): Promise<void> {
     const { source, target, result } = this;
     for await (const { shard, database, keys: held } of source.pages()) {
+      expectNoInterruption(this.context);
       const keys = held.filter((key) => source.shards.indexOf(key) === shard);
       for (const key of held)
         if (source.shards.indexOf(key) !== shard) this.report({ database, key, kind: 'stray' });
@@ -141,6 +142,7 @@ class Verifier {
     }
     let targetKeys = 0;
     for await (const { database, keys } of target.pages('names')) {
+      expectNoInterruption(this.context);
       const exists = await source.has(database, keys);
       await this.suspect(
         database,

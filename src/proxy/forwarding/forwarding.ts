@@ -16,7 +16,7 @@ import { SourceRoute } from './source-route.js';
 
 /** How often a proxy checks whether its clients have left the source, which a cutover waits for. */
 const DRAIN_POLL_MS = 2;
-/** A source is watched this long after its last route, so that its blocked commands can be interrupted and its sessions resumed. */
+/** A source is watched this long after its last route and while it owes replies, so that its blocked commands can be interrupted and its sessions resumed. */
 const LINGER_MS = 5000;
 const SWITCHING = 'A migration is switching between its source and this group.';
 const NOT_FORWARDING: MigrationRoute = { destination: 'group', source: null, hasAllWrites: false, stamp: '' };
@@ -66,6 +66,11 @@ export class Forwarding {
   sideWith({ context }: MonitoredServer): MasterRoute | undefined {
     if (!context.isSource) return this.group;
     return [this.source ?? [], ...this.formerSources.keys()].flat().find((each) => each.context === context);
+  }
+
+  /** Whether the clients have to leave this server's side. */
+  isLeaving(server: MonitoredServer): boolean {
+    return this.sideWith(server) !== this.sideOf(this.group);
   }
 
   /** Called when the group has another master, or its master has sent a route. */
@@ -138,6 +143,7 @@ export class Forwarding {
 
   private retire(source: SourceRoute): void {
     const timer = this.context.platform.timers.after(LINGER_MS, () => {
+      if (this.source === null && this.owner.usesSource()) return this.retire(source);
       this.formerSources.delete(source);
       source.stop();
       this.owner.onChange();
@@ -163,7 +169,7 @@ export class Forwarding {
     this.drainPoll = null;
     if (this.json === '') return;
     const usesSource = route.destination === 'source' || this.owner.usesSource();
-    if (usesSource && route.destination === 'none')
+    if (usesSource && route.destination !== 'source')
       this.drainPoll = this.context.platform.timers.after(DRAIN_POLL_MS, () => this.report());
     const master = source?.choose() ?? null;
     const report: ProxyReport = {

@@ -12,6 +12,8 @@ export class ReplyDrain {
   private readonly timer: Timer;
   private head = -1;
   private progressAtMs = 0;
+  /** Until when a client that leaves one side of a migration waits for its replies, because the other side knows no outcomes. */
+  private readonly switchEndsAtMs: number;
 
   constructor(
     private readonly clientContext: ClientContext,
@@ -19,7 +21,10 @@ export class ReplyDrain {
     private readonly isLeaving: boolean,
     private readonly client: { readonly isSlow: boolean; advance(): void },
   ) {
-    this.timer = clientContext.context.platform.timers.every(STEP_MS, () => {
+    const { forwarding, platform, settings } = clientContext.context;
+    const isSwitching = forwarding?.isLeaving(activeLink.link.server) === true;
+    this.switchEndsAtMs = isSwitching ? platform.clock.monotonicMs() + settings.maxWaitMs : -Infinity;
+    this.timer = platform.timers.every(STEP_MS, () => {
       this.step();
       client.advance();
     });
@@ -33,8 +38,13 @@ export class ReplyDrain {
     const nowMs = context.platform.clock.monotonicMs();
     // The interrupt is repeated, because the command may not have reached the server yet.
     if (blockedKind === Kind.BlockingWrite) activeLink.interrupt();
-    // During the switch of a migration the client has nowhere else to go, so it waits for its replies.
-    const isPatient = context.forwarding?.isHolding === true;
+    const { server } = activeLink.link;
+    const { forwarding } = context;
+    // During a switch the client has nowhere else to go. Afterwards it waits unless the server's own side has replaced it.
+    const isPatient =
+      forwarding?.isHolding === true ||
+      (nowMs < this.switchEndsAtMs &&
+        (forwarding?.sideWith(server)?.verdictOn(server) ?? 'leave') !== 'leave');
     if (queue.head !== this.head || this.client.isSlow || isPatient) {
       this.head = queue.head;
       this.progressAtMs = nowMs;
@@ -42,7 +52,7 @@ export class ReplyDrain {
     if (!this.isLeaving || activeLink.isDrained) return;
     const isOnlyReading =
       blockedKind !== null && blockedKind !== Kind.BlockingWrite && queue.head + 1 === queue.sent;
-    const { isSilent, lateForMs } = activeLink.link.server;
+    const { isSilent, lateForMs } = server;
     const isOverdue = isSilent || lateForMs >= 0 || nowMs - this.progressAtMs > REPLY_TIMEOUT_MS;
     if (isOnlyReading || (isOverdue && !isPatient)) activeLink.link.giveUp('the client has left it');
   }

@@ -86,8 +86,8 @@ export class MonitoredServer {
   connectedAtMs = 0;
   /** Null if the server does not report a run id. */
   runId: string | null = null;
-  /** As JSON: where a migration wants the clients (forwarding/). Empty without forwarding. */
-  migrationRoute = '';
+  /** As JSON: where a migration wants the clients (forwarding/). Empty without forwarding, and null if the server does not know. */
+  migrationRoute: string | null = null;
 
   private connection: ClientConnection | null = null;
   private poll: { readonly timer: Timer; readonly intervalMs: number } | null = null;
@@ -168,7 +168,7 @@ export class MonitoredServer {
     this.recheck(callback);
   }
 
-  /** @param callback gets false if the server has not responded */
+  /** @param callback gets false if the server has not responded, or does not know the route */
   requestRoute(report: string | null, callback: (hasResponded: boolean) => void): void {
     this.request([...ROUTE_COMMAND, ...(report === null ? [] : [report])], (reply) => {
       if (reply !== null) this.setMigrationRoute(reply);
@@ -406,7 +406,7 @@ export class MonitoredServer {
 
   /** A server of an earlier release replies with an error, and has no route. */
   private setMigrationRoute(reply: Reply): void {
-    const route = typeof reply === 'string' ? reply : '';
+    const route = typeof reply === 'string' || reply === null ? reply : '';
     if (route === this.migrationRoute) return;
     this.migrationRoute = route;
     this.watcher.onMigrationRoute?.(this);

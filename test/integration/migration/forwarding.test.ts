@@ -57,7 +57,7 @@ test(
     };
     await moves(() => Promise.resolve());
     expect(Number(await send(source.firstMaster, 'GET counter'))).toBeGreaterThan(0);
-    await moves(async () => expect(await step('cutover').exits()).toContain('moved their clients'));
+    await moves(async () => expect(await step('cutover').exits()).toContain('the clients of 4 proxies'));
     await moves(() => step('rollback', '--yes').exits());
     await moves(() => step('abort', '--yes').exits());
     await moves(() => step('follow').prints('Following'));

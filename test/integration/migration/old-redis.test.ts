@@ -54,7 +54,7 @@ describe('vedette migrate from an old Redis', { timeout: 180_000 }, () => {
     await source.call('SCRIPT', 'LOAD', 'return 1');
     await step('verify').exits();
     await stopWriting();
-    if (!hasAcl) expect(await step('cutover').exits(1)).toMatch(/has scripts.*--allow-weak-fence/);
+    if (!hasAcl) expect(await step('cutover').exits(1)).toMatch(/has no ACL.*--allow-weak-fence/);
     await step('cutover', '--verify', ...(hasAcl ? [] : ['--allow-weak-fence'])).exits();
     await follower.exits();
     await expect(send(source, 'SET a 1')).rejects.toThrow('NOREPLICAS');

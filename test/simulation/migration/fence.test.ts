@@ -85,11 +85,15 @@ describe('the fence', () => {
     await run(0, 'cutover', { allowWeakFence: true });
   });
 
-  test('names a server that goes on serving reads', async () => {
-    const { call, run } = migration();
-    call('s1', 'ACL SETUSER default -acl|setuser');
-    await run(null, 'follow', { allowWiderDefault: true });
-    expect(await run(0, 'cutover', { allowWiderDefault: true })).toContain('still serves stale reads');
+  test.each(['s1', 's2'])('needs consent if %s would go on serving reads', async (name) => {
+    const { deployments, call, run } = migration();
+    const flags = { allowWiderDefault: true } as const;
+    call(name, 'ACL SETUSER default -acl|setuser');
+    expect(await run(0, 'check', flags)).toMatch(/refuses ACL SETUSER.*cannot stop its reads/);
+    await run(null, 'follow', flags);
+    expect(await run(1, 'cutover', flags)).toMatch(/refuses ACL SETUSER.*--allow-weak-fence\.\s*$/);
+    expect(deployments.unfenced()).toEqual(['s1', 's2']);
+    expect(await run(0, 'cutover', { ...flags, allowWeakFence: true })).toContain('still serves stale reads');
     await run(0, 'rollback');
   });
 

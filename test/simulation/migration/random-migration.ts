@@ -99,6 +99,7 @@ class RandomMigration {
     for (let count = 0; count < ACTIONS && !this.isSourceGone; count++) await this.act();
     operator.killAll();
     await this.findWayOut(this.isSourceGone || random.chance(0.6) ? 'target' : 'source');
+    await this.repeatWithWrongSource();
   }
 
   private get copyStep(): Step {
@@ -558,6 +559,17 @@ class RandomMigration {
       flags = { ...flags, ...(await this.followAdvice(output, goal)) };
     }
     throw new Violation('way-out', `the messages do not lead to a serving ${goal}`);
+  }
+
+  /**
+   * After the cutover no comparison of data hides a wrong `--from`, because a repetition only sets the fence. Few random actions come that
+   * late, so every run ends with this mistake.
+   */
+  private async repeatWithWrongSource(): Promise<void> {
+    const { deployments, operator } = this;
+    if (deployments.record().phase !== 'complete') return;
+    await operator.finish(operator.start('cutover', { from: deployments.addressOf('other') }));
+    await operator.pass(20);
   }
 
   /** Does what a message says. Resolves to the flags for the next attempt. */

@@ -47,14 +47,21 @@ const MUTATIONS: Record<string, [Rule, () => Promise<unknown>, () => Patch[]]> =
     'current-reads',
     missedSwitches,
     () =>
-      patchPrivate(
-        Cutover,
-        (self) => self['refreshed'],
-        (original) =>
-          async function (this: Cutover, ...args) {
-            const inventory = await original.apply(this, args);
-            return { ...inventory, servers: inventory.servers.map((each) => ({ ...each, users: null })) };
-          },
+      all(
+        patchPrivate(
+          Cutover,
+          (self) => self['expectNoReads'],
+          () => () => undefined,
+        ),
+        patchPrivate(
+          Cutover,
+          (self) => self['refreshed'],
+          (original) =>
+            async function (this: Cutover, ...args) {
+              const inventory = await original.apply(this, args);
+              return { ...inventory, servers: inventory.servers.map((each) => ({ ...each, users: null })) };
+            },
+        ),
       ),
   ],
   'a subscriber stays connected without its messages': [

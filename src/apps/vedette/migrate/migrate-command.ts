@@ -85,7 +85,7 @@ export function addMigrateCommands(
     .option('--verify', 'verify first, and compare the keys that keep changing while writes pause')
     .option(...WRITERS_STOPPED)
     .option(...IGNORE_UNREACHABLE)
-    .option('--allow-weak-fence', 'accept a fence that a restart may remove, or that scripts can pass')
+    .option('--allow-weak-fence', 'accept a fence that a restart may remove, or that cannot stop reads')
     .option(...ALLOW_EVICTION)
     .addOption(
       new Option(

@@ -5,6 +5,7 @@ import type { Finding } from '../../../operations/migration/checking/preflight-r
 import type { MigrationEvent } from '../../../operations/migration/context.js';
 import type { CutoverResult } from '../../../operations/migration/cutover.js';
 import type { ForwardResult } from '../../../operations/migration/forward.js';
+import type { ProxyCensus } from '../../../operations/migration/target/proxy-reports.js';
 import type { Verification } from '../../../operations/migration/verify.js';
 import {
   describeDifference,
@@ -90,12 +91,24 @@ export function verificationLines({ keys, differenceCount, differences, changing
 }
 
 export function forwardLines({ proxies, isActive }: ForwardResult): string[] {
-  const subject = proxies === 1 ? '1 proxy' : `${proxies} proxies`;
+  const subject = countedProxies(proxies);
   return isActive
     ? [
         `Forwarding to the source at ${subject}. Give the applications the group's address, and then cut over.`,
       ]
     : [`After a rollback the clients of ${subject} go to the source.`];
+}
+
+export function proxyLines(census: ProxyCensus | null, side: 'source' | 'group'): string[] {
+  if (census === null) return [];
+  const { count, pending } = census;
+  const moved = `Moved the clients of ${countedProxies(count - pending.length)} to the ${side}.`;
+  const late = `Warning: these proxies have not moved yet, and their clients wait until they do: ${listed(pending, MAX_SHOWN_CLIENTS)}.`;
+  return pending.length === 0 ? [moved] : [moved, late];
+}
+
+function countedProxies(count: number): string {
+  return count === 1 ? '1 proxy' : `${count} proxies`;
 }
 
 function directClientLines({ directClients, fenced, readable }: CutoverResult): string[] {
@@ -138,7 +151,7 @@ export function cutoverLines(result: CutoverResult): string[] {
     ),
     ...unreachable.map((name) => `Warning: ${name} is not fenced, and must stay stopped.`),
     ...directClientLines(result),
-    ...(result.wasForwarding ? ['The proxies have moved their clients to the group.'] : []),
+    ...proxyLines(result.proxies, 'group'),
     `The target accepts writes.${pauseMs === null ? '' : ` They paused for ${formatDuration(pauseMs)}.`}`,
   ];
 }

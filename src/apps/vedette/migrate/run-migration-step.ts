@@ -4,11 +4,17 @@ import { decodeEscaping } from '../../../base/platform/surrogate-escape.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { TlsFileError } from '../../../client/tls-files.js';
+import { isForwarding } from '../../../instance/migration/migration-record.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { abort, type SourceOpener } from '../../../operations/migration/abort.js';
 import { check } from '../../../operations/migration/preflight-check.js';
 import type { Finding } from '../../../operations/migration/checking/preflight-rules.js';
-import { retrying, type MigrationContext } from '../../../operations/migration/context.js';
+import {
+  retrying,
+  type Confirm,
+  type Interruption,
+  type MigrationContext,
+} from '../../../operations/migration/context.js';
 import { Cutover } from '../../../operations/migration/cutover.js';
 import {
   asMigrationError,
@@ -20,10 +26,11 @@ import { forward, stopForwarding } from '../../../operations/migration/forward.j
 import { portCollisions } from '../../../operations/migration/checking/port-collisions.js';
 import { MigrationFollower } from '../../../operations/migration/migration-follower.js';
 import { SourceIdentity } from '../../../operations/migration/source-identity.js';
-import { Rollback, type Confirm, type RollbackOutcome } from '../../../operations/migration/rollback.js';
+import { Rollback, type RollbackOutcome } from '../../../operations/migration/rollback.js';
 import { copyByScan } from '../../../operations/migration/scan-copy.js';
 import { expectRoomToRead } from '../../../operations/migration/source/eviction-guard.js';
 import { describeClone } from '../../../operations/migration/target/clone-detection.js';
+import { censusAfterSwitch } from '../../../operations/migration/target/proxy-reports.js';
 import { TargetMigrationState } from '../../../operations/migration/target/target-migration-state.js';
 import { unfenceSource } from '../../../operations/migration/unfence.js';
 import { verify, type KeyName, type Verification } from '../../../operations/migration/verify.js';
@@ -38,6 +45,7 @@ import {
   eventPrinter,
   findingLine,
   forwardLines,
+  proxyLines,
   verificationLines,
 } from './output.js';
 import { membersIn, openSource, openTarget, withRecordedSource } from './source-and-target.js';
@@ -47,6 +55,7 @@ const STATUSES: Readonly<Record<MigrationErrorCode, number>> = {
   REFUSED: 1,
   UNAPPLIED: 1,
   CONFLICT: 1,
+  INTERRUPTED: 1,
   DIFFERENT: FINDINGS_STATUS,
   UNAVAILABLE: 3,
 };
@@ -70,6 +79,22 @@ interface Result {
   readonly status?: number;
   readonly fields: object;
   readonly lines: readonly string[];
+}
+
+/** Prints nothing at a signal, because the reader of the output may have ended with it. */
+class DeferredSignals implements Interruption {
+  isRequested = false;
+  private stopListening: (() => void) | null = null;
+
+  constructor(private readonly platform: Platform) {}
+
+  defer(): void {
+    this.stopListening ??= onTerminationSignal(this.platform, () => (this.isRequested = true));
+  }
+
+  end(): void {
+    this.stopListening?.();
+  }
 }
 
 /** @returns the exit status */
@@ -144,14 +169,15 @@ async function connectAndRun(
     return { fields: { unfenced }, lines: [line] };
   }
   const target = await openTarget(platform, flags, onWarning);
+  const interruption = new DeferredSignals(platform);
   try {
-    const common = { platform, target, onEvent, waitMs: flags.wait };
+    const common = { platform, target, onEvent, interruption, waitMs: flags.wait };
     if (step === 'abort') {
       const opener: SourceOpener = (record) =>
         openSource(platform, withRecordedSource(flags, record), record, onWarning);
-      const isForwarding = await abort(common, confirm, flags.discardCopy === true ? null : opener);
-      const line = isForwarding ? STILL_FORWARDING : 'The target is empty, and accepts writes.';
-      return { fields: { isForwarding }, lines: [line] };
+      const forwards = await abort(common, confirm, flags.discardCopy === true ? null : opener);
+      const line = forwards ? STILL_FORWARDING : 'The target is empty, and accepts writes.';
+      return { fields: { isForwarding: forwards }, lines: [line] };
     }
     if (step === 'forward' && flags.stop === true) {
       await stopForwarding(common, confirm);
@@ -165,8 +191,13 @@ async function connectAndRun(
       state.first,
       step === 'check' ? () => undefined : onWarning,
     );
-    return await run({ source, ...common }, state, step, flags, confirm).finally(() => source.close());
+    const result = await run({ source, ...common }, state, step, flags, confirm).finally(() =>
+      source.close(),
+    );
+    if (interruption.isRequested) onWarning('The signal came too late to undo the step, so it has finished.');
+    return result;
   } finally {
+    interruption.end();
     target.close();
   }
 }
@@ -222,7 +253,12 @@ async function run(
         { replacesSource: flags.replaceSource === true, ...fencing },
         confirm,
       ).run();
-      return { fields: { outcome }, lines: [ROLLBACK_TEXTS[outcome]] };
+      const hasMoved = outcome !== 'unchanged' && isForwarding(state.first);
+      const proxies = hasMoved ? await censusAfterSwitch(context, 'source') : null;
+      return {
+        fields: { outcome, proxies },
+        lines: [...proxyLines(proxies, 'source'), ROLLBACK_TEXTS[outcome]],
+      };
     }
   }
 }

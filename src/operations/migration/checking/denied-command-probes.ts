@@ -5,6 +5,7 @@ import type { WireConnection } from '../../../client/wire/wire-connection.js';
 import type { Args, SourceConnections } from '../../backup/taking/source-connections.js';
 import { printable } from '../../../client/printable-text.js';
 import { isOldRedis } from '../source/legacy-redis-versions.js';
+import type { Inventory } from '../source/server-inventory.js';
 
 const KEY = 'vedette:probe';
 
@@ -39,6 +40,8 @@ const PREFERABLY_QUEUED_PROBES = {
   'FUNCTION RESTORE': ['FUNCTION', 'RESTORE', '', '?'],
   'CLIENT LIST': ['CLIENT', 'LIST', '?'],
   'CLIENT UNBLOCK': ['CLIENT', 'UNBLOCK', '?'],
+  'ACL SETUSER': ['ACL', 'SETUSER', KEY, '?'],
+  'ACL DELUSER': ['ACL', 'DELUSER', KEY],
 } as const satisfies Record<string, Args>;
 
 /** The probes that must only be queued, which is when a server checks a command. Their transaction is never executed. */
@@ -86,6 +89,8 @@ export const PROBES = [DIRECT_PROBES, PREFERABLY_QUEUED_PROBES, QUEUED_PROBES].f
 export const READS: readonly Probe[] = ['SCAN', 'PTTL', 'EXISTS', 'TYPE'];
 /** The commands with which a rollback writes into a fenced source. */
 export const FENCED_WRITES: readonly Probe[] = ['MULTI', 'EXEC', 'EVAL', 'CONFIG SET'];
+/** The commands that set and remove the part of the fence that stops reads. */
+export const USER_CHANGES: readonly Probe[] = ['ACL SETUSER', 'ACL DELUSER'];
 export const KEY_WRITES: readonly Probe[] = ['SET', 'MSET', 'RESTORE'];
 
 /** The reason for each command that any of the servers refuses. */
@@ -96,6 +101,19 @@ export async function denialsAt(
 ): Promise<Denials> {
   const lists = await Promise.all(servers.map((server) => probeServer(side.servers, server, probes)));
   return new Map(lists.flat());
+}
+
+/** For each server whose reads the fence could not stop, a clause that says why. */
+export async function readFenceGaps(
+  side: { readonly servers: SourceConnections },
+  { servers }: Inventory,
+): Promise<string[]> {
+  const gaps = servers.map(async (server) => {
+    if (server.users === null) return `${server.name} has no ACL or refuses ACL LIST`;
+    const denied = describeDenials(await denialsAt(side, [server], USER_CHANGES), USER_CHANGES);
+    return denied === null ? [] : `${server.name} refuses ${denied}`;
+  });
+  return (await Promise.all(gaps)).flat();
 }
 
 /** `A (reason), B (reason)`; null if none of the commands is refused. */

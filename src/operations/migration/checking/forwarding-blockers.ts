@@ -15,14 +15,18 @@ export interface ForwardingFacts {
   readonly inventory: Inventory;
   readonly targetShards: Shards;
   readonly logins: readonly LoginMismatch[];
+  /** Why the fence could not stop the reads of some servers. */
+  readonly readable: readonly string[];
 }
+
+export const UNSTOPPED_PROXY = 'so no fence could stop a proxy that misses the cutover.';
 
 /** The reasons why `forward` refuses. */
 export function forwardingBlockers(facts: ForwardingFacts): string[] {
   const { source, inventory, targetShards, logins } = facts;
   const { mode, seeds } = source.access;
   const [target] = targetShards.masters;
-  const ofLogins = logins.filter(({ overlap }) => overlap !== 'some').map(describeLogin);
+  const ofLogins = refusedLogins(logins);
   if (!target.info.has(REVISION_SECTION))
     return ['Only the members of `vedette serve` have proxies.', ...ofLogins];
   if (mode === 'cluster' || targetShards.isCluster)
@@ -30,16 +34,13 @@ export function forwardingBlockers(facts: ForwardingFacts): string[] {
       `The ${mode === 'cluster' ? 'source' : 'target'} has shards, and a proxy cannot move an open connection between two slot maps.`,
       ...ofLogins,
     ];
-  const unfenceable = inventory.servers.find(({ settings, users }) => settings === null || users === null);
+  const unfenceable = inventory.servers.filter(({ settings }) => settings === null);
+  const [gap] = [...unfenceable.map(({ name }) => `${name} refuses CONFIG`), ...facts.readable];
   const local = isLoopbackHost(target.address.host)
     ? undefined
     : seeds.find(({ host }) => isLoopbackHost(host));
   return [
-    ...(unfenceable === undefined
-      ? []
-      : [
-          `${unfenceable.name} lacks or refuses CONFIG or ACL, so no fence could stop a proxy that misses the cutover.`,
-        ]),
+    ...(gap === undefined ? [] : [`${gap}, ${UNSTOPPED_PROXY}`]),
     ...(source.hints.gap === undefined
       ? []
       : ["The proxies would miss the source's failovers, because its sentinels cannot be used."]),
@@ -51,13 +52,14 @@ export function forwardingBlockers(facts: ForwardingFacts): string[] {
     ...(source.hints.hasTls === true && facts.target.hints.hasTls !== true
       ? ['The source has TLS, and the members have no CA with which to verify it.']
       : []),
-    ...ofLogins,
-    ...unevenLogins(facts),
+    ...loginBlockers(facts),
   ];
 }
 
-/** Redis does not replicate users, and a sentinel has its own password. */
-function unevenLogins({ source: { access }, target, inventory }: ForwardingFacts): string[] {
+/** The logins that a side would refuse. Redis does not replicate users, and a sentinel has its own password. */
+export function loginBlockers(facts: Omit<ForwardingFacts, 'targetShards' | 'readable'>): string[] {
+  const { source, target, inventory, logins } = facts;
+  const { access } = source;
   const [master, ...replicas] = inventory.servers;
   const passwordsAt = ({ users }: SourceServer): readonly string[] =>
     users?.get('default')?.filter(isPasswordRule) ?? ['nopass'];
@@ -70,6 +72,7 @@ function unevenLogins({ source: { access }, target, inventory }: ForwardingFacts
     access.mode === 'sentinel' &&
     ![access.serverCredentials.password, target.access.serverCredentials.password].includes(password);
   return [
+    ...refusedLogins(logins),
     ...replicas
       .filter(lacks)
       .map(
@@ -87,6 +90,10 @@ function unevenLogins({ source: { access }, target, inventory }: ForwardingFacts
 /** What breaks only the clients that use a certain password. */
 export function forwardingWarnings(logins: readonly LoginMismatch[]): string[] {
   return logins.filter(({ overlap }) => overlap === 'some').map(describeLogin);
+}
+
+function refusedLogins(logins: readonly LoginMismatch[]): string[] {
+  return logins.filter(({ overlap }) => overlap !== 'some').map(describeLogin);
 }
 
 function describeLogin({ user, overlap }: LoginMismatch): string {

@@ -19,7 +19,7 @@ import type { KeyName } from '../verify.js';
 import { commandUseOf, type CommandUse } from './source-command-usage.js';
 import type { ForwardingFacts } from './forwarding-blockers.js';
 import { portCollisions } from './port-collisions.js';
-import { DENIAL, denialsAt, READS, type Denials } from './denied-command-probes.js';
+import { DENIAL, denialsAt, readFenceGaps, READS, type Denials } from './denied-command-probes.js';
 
 export interface SampledKey extends KeyName {
   readonly type: string;
@@ -32,6 +32,8 @@ export interface Facts {
   readonly infos: readonly InfoFields[];
   readonly keys: readonly ServerKeys[];
   readonly denials: Denials;
+  /** Why the fence could not stop the reads of some servers. */
+  readonly readable: readonly string[];
   /** Why servers may be missing from the inventory. */
   readonly gap: string | undefined;
   readonly commands: readonly CommandUse[];
@@ -92,6 +94,7 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
       ])),
       ...(await denialsAt(source, shards.masters)),
     ]),
+    readable: await readFenceGaps(source, inventory),
     gap: source.hints.gap,
     slowLog: await listOf(['SLOWLOG', 'GET', '128']),
     modules: await listOf(['MODULE', 'LIST']),

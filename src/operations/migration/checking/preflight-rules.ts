@@ -14,7 +14,6 @@ import { describeLackOfRoom } from '../source/eviction-guard.js';
 import { doubtAboutRestart, hasForeignFence, isFenced } from '../source/write-fence.js';
 import { describeProblems } from '../source/server-inventory.js';
 import type { SourceServer } from '../source/source-server.js';
-import { isOldRedis } from '../source/legacy-redis-versions.js';
 import { maxUnsplitReplyBytes } from '../source/value-reader.js';
 import { describeKey } from '../verifying/difference-messages.js';
 import { countedBytes, memoryError } from './target-memory-capacity.js';
@@ -238,7 +237,7 @@ const ONLY_FOR_SOME_DATA: readonly Probe[] = [
   ...(['RPUSH', 'SADD', 'ZADD', 'HMSET', 'XADD', 'XSETID', 'XGROUP', 'XCLAIM'] as const),
 ];
 
-const permissions: Rule = function* ({ denials, inventory, target, shards }) {
+const permissions: Rule = function* ({ denials, readable, inventory, target, shards }) {
   const refusals = (probes: readonly Probe[], consequence: string): string[] => {
     const denied = describeDenials(denials, probes);
     return denied === null ? [] : [`The source refuses ${denied}. ${consequence}`];
@@ -252,6 +251,9 @@ const permissions: Rule = function* ({ denials, inventory, target, shards }) {
   const isFenceable = !denials.has('CONFIG GET') && !denials.has('CONFIG SET');
   const flushes: readonly Probe[] =
     denials.has('FLUSHDB') && denials.has('FLUSHALL') ? ['FLUSHDB', 'FLUSHALL'] : [];
+  const ofReads = readable.map(
+    (gap) => `${gap}, so the fence cannot stop its reads. The cutover needs --allow-weak-fence.`,
+  );
   const atTarget = describeDenials(target.denials, PROBES);
   const texts = [
     ...refusals(['CONFIG GET', 'CONFIG SET'], 'It cannot be fenced, so the cutover needs --writers-stopped.'),
@@ -259,7 +261,7 @@ const permissions: Rule = function* ({ denials, inventory, target, shards }) {
       isFenceable && !inventory.servers[0].isManaged ? ['CONFIG REWRITE'] : [],
       'A restart removes the fence, so the cutover needs --allow-weak-fence.',
     ),
-    ...(isFenceable ? inventory.servers.flatMap(weaknessesOfFence) : []),
+    ...(isFenceable ? [...inventory.servers.flatMap(weaknessesOfFence), ...ofReads] : []),
     ...refusals(['DUMP'], 'The steps verify, copy and rollback read each key with several commands instead.'),
     ...refusals(READS, 'The steps verify, copy and rollback need that.'),
     ...refusals(
@@ -276,9 +278,8 @@ const permissions: Rule = function* ({ denials, inventory, target, shards }) {
 };
 
 function weaknessesOfFence(server: SourceServer): string[] {
-  const { name, info, users, isManaged } = server;
+  const { name, info, isManaged } = server;
   const doubt = doubtAboutRestart(server);
-  const open = isOldRedis(info) ? 'reads, or the writes of scripts' : 'reads';
   return [
     ...(info.get('config_file') === '' && !isManaged
       ? [
@@ -286,7 +287,6 @@ function weaknessesOfFence(server: SourceServer): string[] {
         ]
       : []),
     ...(doubt === null ? [] : [`${doubt} The cutover needs --allow-weak-fence.`]),
-    ...(users === null ? [`${name} has no ACL or refuses it, so the fence does not stop ${open}.`] : []),
   ];
 }
 
@@ -346,8 +346,14 @@ const usersAndSettings: Rule = function* ({ access: { subjects, remarks, addsSyn
     );
 };
 
-const forwarding: Rule = function* ({ sides, inventory, target, access: { logins } }) {
-  const blockers = forwardingBlockers({ ...sides, inventory, targetShards: target.state.shards, logins });
+const forwarding: Rule = function* ({ sides, inventory, readable, target, access: { logins } }) {
+  const blockers = forwardingBlockers({
+    ...sides,
+    inventory,
+    targetShards: target.state.shards,
+    logins,
+    readable,
+  });
   for (const text of blockers) yield finding('warning', 'forwarding', `The proxies cannot forward. ${text}`);
   for (const text of forwardingWarnings(logins)) yield finding('warning', 'forwarding', text);
 };

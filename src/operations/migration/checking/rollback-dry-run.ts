@@ -11,6 +11,7 @@ import {
 } from '../copying/rollback-copy.js';
 import { asMigrationError, refuse } from '../errors.js';
 import { FunctionLibraryTransfer } from '../source/function-library-transfer.js';
+import { hasReadFence } from '../source/read-fence.js';
 import type { Inventory } from '../source/server-inventory.js';
 import { SnapshotRefresh } from '../source/snapshot-refresh.js';
 import {
@@ -20,6 +21,7 @@ import {
   KEY_WRITES,
   PROBES,
   READS,
+  USER_CHANGES,
   type Probe,
 } from './denied-command-probes.js';
 
@@ -51,6 +53,7 @@ export async function rehearse(
   const hasBlocked = inventory.servers.some(({ info }) => Number(info.get('blocked_clients')) > 0);
   expectAllowed([...READS, ...KEY_WRITES]);
   if (usesFence) expectAllowed(FENCED_WRITES);
+  if (inventory.servers.some(hasReadFence)) expectAllowed(USER_CHANGES);
   if (denials.has(flush)) expectAllowed(['FLUSHDB', 'FLUSHALL']);
   if (flush === 'FLUSHALL' && saves) expectAllowed(['BGSAVE']);
   if (hasBlocked) expectAllowed(['CLIENT LIST', 'CLIENT UNBLOCK']);

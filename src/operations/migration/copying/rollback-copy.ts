@@ -11,7 +11,7 @@ import type { TargetLink } from '../../backup/restoring/target-link.js';
 import { beginDownload } from '../../backup/taking/download.js';
 import type { ServerState } from '../../backup/taking/server-state.js';
 import type { Args } from '../../backup/taking/source-connections.js';
-import type { MigrationContext } from '../context.js';
+import { expectNoInterruption, type MigrationContext } from '../context.js';
 import { refuse } from '../errors.js';
 import type { MigrationSide } from '../migration-side.js';
 import { FencedWriter } from '../source/fenced-writer.js';
@@ -26,17 +26,19 @@ export type FlushCommand = 'FLUSHDB' | 'FLUSHALL';
 
 /** @param fence the commands that fence the source; null if its writers are stopped instead */
 export function copyBack(
-  { platform, source, target, onEvent }: MigrationContext,
+  context: MigrationContext,
   state: TargetMigrationState,
   fence: readonly Args[] | null,
   flush: FlushCommand,
 ): Promise<void> {
+  const { platform, source, target, onEvent } = context;
   return withMasters(source, async (masters) => {
     const startMs = platform.clock.monotonicMs();
     const progress = { keys: 0, bytes: 0 };
     const writers = masters.all.map(({ link, info }) => new FencedWriter(link, fence, !isCurrent(info)));
     const sinks = writers.map((writer) => ({
       async send(batch: Buffer): Promise<void> {
+        expectNoInterruption(context);
         // Fails if another process has finished or canceled this rollback.
         await state.update(0, {});
         await writer.send(batch);

@@ -1,6 +1,6 @@
 /** Waits for the writes that a follower, usually another process, is bringing to the target. */
 import { delay } from '../../../base/platform/delay.js';
-import type { MigrationContext } from '../context.js';
+import { expectNoInterruption, type MigrationContext } from '../context.js';
 import { TargetMigrationState } from './target-migration-state.js';
 
 const POLL_MS = 5;
@@ -14,16 +14,14 @@ export interface CatchUp {
   readonly state: TargetMigrationState;
 }
 
-export async function catchUp({
-  platform: { clock, timers },
-  source,
-  target,
-  waitMs,
-}: MigrationContext): Promise<CatchUp> {
+export async function catchUp(context: MigrationContext): Promise<CatchUp> {
+  const { platform, source, target, waitMs } = context;
+  const { clock, timers } = platform;
   const [goal, shards] = await Promise.all([source.shards(), target.shards()]);
   const startMs = clock.monotonicMs();
   let [progress, progressAtMs] = ['', startMs];
   for (;;) {
+    expectNoInterruption(context);
     const state = await TargetMigrationState.read(target, shards);
     if (state.hasReached(goal)) return { outcome: 'reached', state };
     const nowMs = clock.monotonicMs();

@@ -11,6 +11,7 @@ import {
 } from '../../../simulator/world/simulated-sentinels.js';
 import { ScriptedTerminal } from '../../../support/scripted-terminal.js';
 import { connect, formed, THREE } from '../../../support/served-calls.js';
+import { runVedetteIn } from '../../../support/virtual-commands.js';
 import { Application } from './application.js';
 
 const TICK_MS = 2;
@@ -37,6 +38,8 @@ export interface RunningStep {
   isAlive: boolean;
   readonly output: string;
   kill(): void;
+  /** Sends SIGINT. */
+  interrupt(): void;
 }
 
 export interface SourceOptions {
@@ -50,7 +53,9 @@ export class ForwardedMigration {
   readonly world: ServedWorld;
   readonly log: string[] = [];
   application: Application | null = null;
-  private readonly password: string;
+  /** The operator's login at the source. */
+  user = '';
+  password: string;
   from: string;
   private readonly failures: unknown[] = [];
   private stepCount = 0;
@@ -97,6 +102,18 @@ export class ForwardedMigration {
     return request;
   }
 
+  /** Whether the source's master refuses writes. */
+  get isFenced(): boolean {
+    const { config } = this.world.components.service(this.sourceMaster).server;
+    return config.values['min-replicas-to-write'] > 0;
+  }
+
+  /** The output of `vedette status` for the group. */
+  async status(): Promise<string> {
+    const { output } = await runVedetteIn(this.world.virtualWorld, ['status', `redis://:${PASSWORD}@a`]);
+    return output.replaceAll(/\s+/g, ' ');
+  }
+
   note(text: string): void {
     this.log.push(`${Math.round(this.world.nowMs)} ms: ${text}`);
   }
@@ -105,7 +122,7 @@ export class ForwardedMigration {
     const { virtualWorld } = this.world;
     const process = virtualWorld.createProcess(`migrate-${++this.stepCount}`, { host: 'operator' });
     const terminal = new ScriptedTerminal(false);
-    const from = `redis://:${this.password}@${this.from}`;
+    const from = `redis://${this.user}:${this.password}@${this.from}`;
     const sides = ['--from', from, '--to', `redis://:${PASSWORD}@a,b,c`, '--timeout', '1s', '--wait', '5s'];
     const end = (how: string): void => {
       if (running.isAlive)
@@ -120,6 +137,10 @@ export class ForwardedMigration {
         return terminal.output + terminal.errors;
       },
       kill: () => end('is killed'),
+      interrupt: () => {
+        process.signal('SIGINT');
+        if (!process.isAlive) end('is ended by SIGINT');
+      },
     };
     this.note(`${line} starts`);
     if (/^(cutover|rollback)/.test(line)) this.application?.hurry(HURRY_MS);

@@ -1,4 +1,4 @@
-/** An operator who cuts over, rolls back and starts again under an application. Any step may be killed, or meet a fault. */
+/** An operator who cuts over, rolls back and starts again under an application. Any step may be killed or interrupted, or meet a fault. */
 import { SeededRandom } from '../../../../src/base/platform/virtual/seeded-random.js';
 import { ForwardedMigration } from './forwarded-migration.js';
 
@@ -29,6 +29,7 @@ export async function runForwardedMigration(seed: number): Promise<ForwardedMigr
     await migration.pass(random.integer(120), () => !running.isAlive);
     if (random.chance(0.4)) fault();
     if (random.chance(0.35)) running.kill();
+    else if (random.chance(0.3)) running.interrupt();
     return (await migration.finish(running)).status === 0;
   };
   const insist = async (line: string, between = (): Promise<void> => migration.pass(500)): Promise<void> => {

@@ -14,15 +14,15 @@ export async function thereAndBack(migration = new ForwardedMigration('there and
   return maxLatencyMs;
 }
 
-/** The sidecar misses a cutover and a rollback. Resolves to the output of the cutover. */
+/** The sidecar misses a cutover and a rollback. Resolves to the output of both. */
 export async function missedSwitches(source: SourceOptions = {}): Promise<string> {
   const migration = new ForwardedMigration('missed', source);
   await migration.moveApplication();
-  migration.isolateSidecar(1500);
-  const output = await migration.run(0, 'cutover');
+  migration.isolateSidecar(2000);
+  let output = await migration.run(0, 'cutover');
   await migration.pass(2500);
-  migration.isolateSidecar(1500);
-  await migration.run(0, 'rollback --yes');
+  migration.isolateSidecar(2000);
+  output += await migration.run(0, 'rollback --yes');
   await migration.pass(2500);
   await migration.expectAllWritesAt('source');
   return output;

@@ -90,7 +90,7 @@ test('a cutover names the clients that are still connected to the source, and do
   expect(await migration.run(1, 'cutover --writers-stopped')).toContain('needs its fence');
   const output = await migration.run(0, 'cutover');
   expect(output).toMatch(
-    /NOREPLICAS, and their reads with NOPERM: [\d.]+ \(reports\), user default, 1 connection The/,
+    /NOREPLICAS, and their reads with NOPERM: [\d.]+ \(reports\), user default, 1 connection Moved/,
   );
 });
 

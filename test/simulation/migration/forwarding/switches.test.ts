@@ -11,6 +11,10 @@ test('a cutover is one slow reply to an application, and it notices no rollback 
 test.each([false, true])(
   'a proxy that has missed a switch meets the fence or the gate, and follows (source with sessions: %s)',
   async (hasSessions) => {
-    expect(await missedSwitches({ hasSessions })).toContain('have not left the source');
+    const output = await missedSwitches({ hasSessions });
+    for (const side of ['group', 'source'])
+      expect(output).toMatch(
+        new RegExp(`3 proxies to the ${side}. Warning: .*? have not moved yet.*?does not answer`),
+      );
   },
 );

@@ -243,26 +243,46 @@ export function* incompleteRestore({ groups }: AssessmentContext): Explanations 
   };
 }
 
+function migrationField(groups: readonly Group[], name: string): string | null {
+  const values = groups.map(({ master }) => master.info.get(`migration_${name}`));
+  return values.find((value) => value !== undefined && value !== '' && value !== '0') ?? null;
+}
+
 export function migrationStatus(groups: readonly Group[]): MigrationStatus | undefined {
-  const infos = groups.map(({ master }) => master.info);
-  const [phase, source, failure] = ['phase', 'source', 'failure'].map(
-    (name) => infos.map((info) => info.get(`migration_${name}`)).find(Boolean) ?? null,
-  );
+  const field = (name: string): string | null => migrationField(groups, name);
+  const [phase, source, failure] = ['phase', 'source', 'failure'].map(field);
   if (phase === null) return undefined;
-  const forwards = infos.some((info) => info.get('migration_forwarding') === '1');
-  const clients = forwards ? 'Its proxies forward clients to the source' : 'It refuses clients';
-  const text =
+  const clients = field('forwarding') ? 'Its proxies forward clients to the source' : 'It refuses clients';
+  const settled =
     phase === 'importing'
       ? `This is the target of a migration from ${source}. ${clients} until the cutover.`
-      : `The migration from ${source} ${phase === 'rolled-back' ? `was rolled back. ${clients}.` : 'is being rolled back.'}`;
-  return { phase, source, failure, text };
+      : `The migration from ${source} was rolled back. ${clients}.`;
+  const unfinished = `The ${phase === 'importing' ? 'cutover from' : 'rollback to'} ${source} has not finished`;
+  return { phase, source, failure, text: field('switching') ? `${unfinished}.` : settled };
 }
 
 export function* failedMigration({ groups }: AssessmentContext): Explanations {
-  const failure = migrationStatus(groups)?.failure ?? null;
-  if (failure === null) return;
-  yield {
-    title: 'The migration has stopped',
-    reason: `${failure}. Fix that, and run \`vedette migrate follow\` again.`,
-  };
+  const { phase, failure, text = '' } = migrationStatus(groups) ?? {};
+  const proxyProblem = migrationField(groups, 'proxy_problem');
+  if (migrationField(groups, 'switching') !== null) {
+    const [step, other] = phase === 'importing' ? ['cutover', 'rollback'] : ['rollback', 'cutover'];
+    const undo = phase === 'releasing' ? '' : `, or undo it with \`vedette migrate ${other}\``;
+    yield {
+      severity: 'down',
+      title: text.slice(0, -1),
+      reason: 'The group serves no clients meanwhile, and the source may be fenced.',
+      commands: [advice(`Unless \`vedette migrate ${step}\` is still running, run it again${undo}.`)],
+    };
+  }
+  if (proxyProblem !== null)
+    yield {
+      title: 'A proxy cannot forward its clients',
+      reason: proxyProblem,
+      commands: [advice('`vedette migrate forward` tests all proxies, and names what they need.')],
+    };
+  if (failure)
+    yield {
+      title: 'The migration has stopped',
+      reason: `${failure}. Fix that, and run \`vedette migrate follow\` again.`,
+    };
 }
