@@ -11,6 +11,7 @@ type FrozenField<Value> = Value extends string ? Value : Frozen<Value>;
 export const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 /** An id or a digest. It can be written into a configuration file without quotes. */
 export const hex = v.pipe(v.string(), v.regex(/^[0-9a-f]{1,64}$/));
+export const addressList = v.array(v.object({ host: v.string(), port: v.number() }));
 
 export function parseJson<Value>(text: string, shape: Shape<Value>): Value | null {
   try {

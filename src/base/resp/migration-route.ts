@@ -4,7 +4,7 @@
  * and null at a server that does not lead its group.
  */
 import * as v from 'valibot';
-import { parseJson, type Shaped } from '../platform/json-schemas.js';
+import { addressList, parseJson, type Shaped } from '../platform/json-schemas.js';
 
 export const ROUTE_COMMAND = ['MIGRATION', 'ROUTE'] as const;
 /** The first element of a push, whose second one is the route. */
@@ -18,7 +18,7 @@ export const FORWARDER_NAME = 'vedette-proxy';
 /** It has no password, because it is stored with the data. A proxy logs in with the password that it has for its group. */
 export const sourceShape = v.object({
   /** The sentinels, or without a name the one server. */
-  seeds: v.pipe(v.array(v.object({ host: v.string(), port: v.number() })), v.minLength(1)),
+  seeds: v.pipe(addressList, v.minLength(1)),
   name: v.nullable(v.string()),
   hasTls: v.boolean(),
   needsLogin: v.boolean(),

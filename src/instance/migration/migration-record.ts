@@ -84,7 +84,7 @@ export interface MigrationRecord {
   readonly forwardsTo?: string;
   /** Set while the proxies only test their connections to the source. */
   readonly trial?: string;
-  /** Set while they do so after the cutover, when the forwarding stays on. */
+  /** Set during such a test if the forwarding is already on. */
   readonly probing?: string;
   /** As JSON: the source's settings before the fence, and the users and settings that were copied. */
   readonly former?: string;

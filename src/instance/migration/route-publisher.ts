@@ -18,7 +18,7 @@ import { addressOf } from '../../engine/server/clients/clients.js';
 import type { CommandSpec } from '../../engine/server/dispatch/command.js';
 import type { MigrationRecord } from './migration-record.js';
 
-export function routeOf(record: MigrationRecord): MigrationRoute | null {
+function routeOf(record: MigrationRecord): MigrationRoute | null {
   const { phase, forwardsTo, trial, probing, operation, undone, unfenced } = record;
   const source = forwardsTo === undefined ? null : parseJson(forwardsTo, sourceShape);
   if (source === null) return null;

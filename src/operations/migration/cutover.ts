@@ -21,6 +21,7 @@ import {
   expectNoForeignFence,
   expectOneMaster,
   expectLastingFence,
+  isClosed,
   NO_FENCE,
   refuseForeignFence,
   refuseReadableSource,
@@ -36,11 +37,10 @@ import { SourceIdentity } from './source-identity.js';
 import { prepareWithoutSource } from './cutover-without-source.js';
 import { IndependentKeyCount, expectNoKeysWithoutSlots } from './source/independent-key-count.js';
 import { hasMigrationFence, isFenced } from './source/write-fence.js';
-import { describeProblems, type Inventory } from './source/server-inventory.js';
+import type { Inventory } from './source/server-inventory.js';
 import type { SourceServer } from './source/source-server.js';
 import { AclUserRollback } from './source/acl-user-rollback.js';
-import { dismissWaitingClients } from './source/disconnect-blocked-clients.js';
-import { directClientsOf, type DirectClients } from './source/direct-clients.js';
+import { directClientsOf, dismissWaitingClients, type DirectClients } from './source/source-clients.js';
 import { awaitClientsAt, censusAfterSwitch, type ProxyCensus } from './target/proxy-reports.js';
 import { writeCounters } from './source/write-counters.js';
 import { copyAccess, planAccess } from './target/acl-and-config-copy.js';
@@ -116,12 +116,7 @@ export class Cutover {
       else await retrying(context, () => this.repeat());
       const sinceMs = operation === undefined ? this.fencedAtMs : null;
       const pauseMs = sinceMs === null ? null : Math.round(context.platform.clock.monotonicMs() - sinceMs);
-      const problems = await dismissWaitingClients(context.source.servers, this.fenced);
-      if (problems.length > 0)
-        context.onEvent({
-          event: 'warning',
-          text: `Blocked clients may go on waiting at ${describeProblems(problems)}. Restart them.`,
-        });
+      await dismissWaitingClients(context, this.fenced);
       const wasForwarding = isForwarding(state.first) && phase !== 'complete';
       const proxies = wasForwarding ? await censusAfterSwitch(context, 'target') : null;
       return { pauseMs, proxies, directClients: this.directClients, ...this.report };
@@ -221,7 +216,7 @@ export class Cutover {
     await before.update(0, begun);
     // The recorded operation makes the proxies hold new commands. One that is late meets the fence.
     if (isForwarding(before.first)) await awaitClientsAt(context, before, 'target');
-    this.directClients ??= await directClientsOf(context.source.servers, present.servers);
+    this.directClients ??= await directClientsOf(context, present.servers);
     if (!options.areWritersStopped) {
       this.report = await setFence(context, before, present);
       this.fenced = present.servers;
@@ -282,8 +277,8 @@ export class Cutover {
           text: `${name} had no fence. The target lacks any writes that it has accepted since the cutover.`,
         });
       this.fenced = inventory.servers;
-      this.directClients = await directClientsOf(context.source.servers, inventory.servers);
-      const wasOpen = !new IndependentKeyCount(inventory).masters.every(isFenced);
+      this.directClients = await directClientsOf(context, inventory.servers);
+      const wasOpen = !isClosed(inventory);
       this.report = await setFence(context, state, inventory, {
         operation,
         ...(wasOpen ? { unfenced: '1' } : {}),

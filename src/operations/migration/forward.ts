@@ -38,23 +38,19 @@ export async function forward(context: MigrationContext): Promise<ForwardResult>
   return await retrying(context, async () => {
     const state = await TargetMigrationState.read(context.target);
     const { phase } = state.first;
-    const wasOn = isForwarding(state.first);
-    const isReached = async (): Promise<boolean> =>
-      (await awaitConnections(context, state)).pending.length === 0;
-    if (wasOn && phase === 'complete')
-      return { proxies: await expectProxiesReachSource(context, state), isActive: false };
-    // Proxies that forward keep their route if it works, because another one would disconnect the clients that have written.
-    if (!wasOn || !(await isReached()))
-      await state.update(0, { forwardsTo: JSON.stringify(describe(context)), trial: wasOn ? '' : '1' });
-    const { count, pending } = await awaitConnections(context, state);
+    const isActive = phase !== 'complete';
+    if (isForwarding(state.first))
+      return { proxies: await expectProxiesReachSource(context, state), isActive };
+    await state.update(0, { forwardsTo: JSON.stringify(describe(context)), trial: '1' });
+    const { count, pending } = await awaitConnections(context, state, CONNECT_LIMIT_MS);
     if (count === 0 || pending.length > 0) {
-      if (!wasOn) await state.update(0, NO_FORWARDING);
+      await state.update(0, NO_FORWARDING);
       if (count === 0) unavailable('No proxy is connected to the target. Its members may need an upgrade.');
-      refuse(`${describeFailures(pending)} Forwarding is ${wasOn ? 'still on' : 'off'}.`);
+      refuse(`${describeFailures(pending)} Forwarding is off.`);
     }
     await state.update(0, { trial: '' });
     await awaitProxies(context, state, CONNECT_LIMIT_MS, () => null);
-    return { proxies: count, isActive: phase !== 'complete' };
+    return { proxies: count, isActive };
   });
 }
 
@@ -83,7 +79,7 @@ export async function expectWayBack(
   await expectProxiesReachSource(context, state);
 }
 
-/** For proxies whose forwarding is on, while they send no client to the source. Resolves to their number. */
+/** Tests the proxies of a forwarding that is on, and stays on. Resolves to the number of those that have reached the source. */
 async function expectProxiesReachSource(
   context: MigrationContext,
   state: TargetMigrationState,
@@ -94,21 +90,27 @@ async function expectProxiesReachSource(
     await state.update(0, { probing: '' });
     await awaitProxies(context, state, ANSWER_LIMIT_MS, () => null);
   }
-  let failed: readonly string[] = [];
-  // The source may have other addresses by now, or need a login.
-  for (const forwardsTo of new Set([recorded, JSON.stringify(describe(context))])) {
+  const probe = async (forwardsTo: string): Promise<ProxyCensus> => {
     await state.update(0, { forwardsTo, probing: '1' }, { forwardsTo: recorded });
     // A proxy that does not answer is no evidence, and must not prevent a rollback.
     const census = await awaitConnections(context, state, ANSWER_LIMIT_MS);
-    ({ failed } = census);
     await state.update(
       0,
-      { forwardsTo: failed.length === 0 ? forwardsTo : recorded, probing: '' },
+      { forwardsTo: isOutOfReach(census) ? recorded : forwardsTo, probing: '' },
       { forwardsTo },
     );
-    if (failed.length === 0) return census.count;
-  }
-  return refuse(`${describeFailures(failed)} ${OR_STOP}`);
+    return census;
+  };
+  let census = await probe(recorded);
+  // The source may have other addresses by now, or need a login. A route that works stays, because a new one disconnects writers.
+  const present = JSON.stringify(describe(context));
+  if (isOutOfReach(census) && present !== recorded) census = await probe(present);
+  if (census.failed.length > 0) refuse(`${describeFailures(census.failed)} ${OR_STOP}`);
+  return census.count - census.pending.length;
+}
+
+function isOutOfReach({ count, pending, failed }: ProxyCensus): boolean {
+  return failed.length > 0 && pending.length === count;
 }
 
 function describeFailures(proxies: readonly string[]): string {
@@ -176,7 +178,7 @@ function describe({ source: { access, hints } }: MigrationContext): ForwardingSo
 async function awaitConnections(
   context: MigrationContext,
   state: TargetMigrationState,
-  answerLimitMs = CONNECT_LIMIT_MS,
+  answerLimitMs: number,
 ): Promise<ProxyCensus> {
   const masterRunId = async (): Promise<string> =>
     (await context.source.shards()).masters[0].info.get('run_id') ?? '';

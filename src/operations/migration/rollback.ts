@@ -16,6 +16,7 @@ import {
   expectFenceable,
   expectNoForeignFence,
   expectOneMaster,
+  isClosed,
   removeFence,
   setFence,
   undoCutover,
@@ -30,6 +31,7 @@ import { fenceCommands, hasMigrationFence, isFenced } from './source/write-fence
 import { FunctionLibraryTransfer } from './source/function-library-transfer.js';
 import type { Inventory } from './source/server-inventory.js';
 import { SnapshotRefresh } from './source/snapshot-refresh.js';
+import { dismissWaitingClients } from './source/source-clients.js';
 import { AclUserRollback } from './source/acl-user-rollback.js';
 import { writeCounters } from './source/write-counters.js';
 import { copiedSubjects } from './target/acl-and-config-copy.js';
@@ -201,6 +203,8 @@ export class Rollback {
     if (!isRehearsed) await rehearse(context, inventory, usesFence);
     expectNoInterruption(context);
     await this.returnUsers(state);
+    const blocking = inventory.servers.filter(({ info }) => info.get('blocked_clients') !== '0');
+    await dismissWaitingClients(context, blocking);
     this.hasChangedSource = true;
     await copyBack(
       context,
@@ -286,10 +290,6 @@ export class Rollback {
         `The source has the target's keys and accepts writes, but ${error}. FUNCTION LIST WITHCODE at the target shows the libraries to load.`,
       );
   }
-}
-
-function isClosed(inventory: Inventory): boolean {
-  return new IndependentKeyCount(inventory).masters.every(isFenced);
 }
 
 function runsOf({ masters }: Shards): string {

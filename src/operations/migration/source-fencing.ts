@@ -19,6 +19,7 @@ import {
   type FormerSettings,
 } from './source/write-fence.js';
 import { describeProblems, isMaster, type Inventory } from './source/server-inventory.js';
+import { IndependentKeyCount } from './source/independent-key-count.js';
 import type { SourceServer } from './source/source-server.js';
 import { isOldRedis, releaseOf } from './source/legacy-redis-versions.js';
 import type { Categories } from './source/unfenced-rules.js';
@@ -68,6 +69,10 @@ export const NO_FENCE: FenceReport = {
   unreachable: [],
   survivesRestart: false,
 };
+
+export function isClosed(inventory: Inventory): boolean {
+  return new IndependentKeyCount(inventory).masters.every(isFenced);
+}
 
 export function expectFenceable(
   { source }: MigrationContext,

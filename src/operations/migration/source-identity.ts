@@ -3,7 +3,7 @@
  * still have the data is checked separately (data-loss-checks.ts).
  */
 import * as v from 'valibot';
-import { parseJson } from '../../base/platform/json-schemas.js';
+import { addressList, parseJson } from '../../base/platform/json-schemas.js';
 import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import type { MigrationRecord } from '../../instance/migration/migration-record.js';
 import { isSameGroup } from '../../replication/dataset/dataset-comparison.js';
@@ -19,11 +19,10 @@ import { parsePosition } from './target/replication-offsets.js';
 import { formatTopology, parseTopology } from './source/topology-detection.js';
 import type { TargetMigrationState } from './target/target-migration-state.js';
 
-const addresses = v.array(v.object({ host: v.string(), port: v.number() }));
 const identityShape = v.object({
-  masters: addresses,
+  masters: addressList,
   /** Every server that was seen during the migration. */
-  servers: addresses,
+  servers: addressList,
   /** The masters' replication ids. */
   histories: v.array(v.string()),
 });

@@ -13,7 +13,7 @@ import {
   type MemberName,
 } from '../../../member/model/member-list.js';
 import { asMigrationError, refuse } from '../../../operations/migration/errors.js';
-import { MIGRATOR_NAME } from '../../../operations/migration/source/direct-clients.js';
+import { MIGRATOR_NAME } from '../../../operations/migration/source/source-clients.js';
 import { recordedAddresses } from '../../../operations/migration/source-identity.js';
 import { MigrationSide } from '../../../operations/migration/migration-side.js';
 import {

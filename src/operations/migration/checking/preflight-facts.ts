@@ -34,8 +34,6 @@ export interface Facts {
   readonly denials: Denials;
   /** Why the fence could not stop the reads of some servers. */
   readonly readable: readonly string[];
-  /** Why servers may be missing from the inventory. */
-  readonly gap: string | undefined;
   readonly commands: readonly CommandUse[];
   /** Entries of SLOWLOG and MODULE LIST; null if the source refuses the command. */
   readonly slowLog: readonly Reply[] | null;
@@ -95,7 +93,6 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
       ...(await denialsAt(source, shards.masters)),
     ]),
     readable: await readFenceGaps(source, inventory),
-    gap: source.hints.gap,
     slowLog: await listOf(['SLOWLOG', 'GET', '128']),
     modules: await listOf(['MODULE', 'LIST']),
     access: await planAccess(context, state),

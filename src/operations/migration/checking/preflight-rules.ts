@@ -101,7 +101,7 @@ const targetState: Rule = function* ({ target: { state, infos, outdatedReplicas 
     );
 };
 
-const sourceState: Rule = function* ({ inventory, infos, gap, target }) {
+const sourceState: Rule = function* ({ inventory, infos, sides, target }) {
   const { servers, unreachable, remarks } = inventory;
   const warning = (text: string): Finding => finding('warning', 'source', text);
   if (infos.some((info) => info.has('migration_phase')))
@@ -120,7 +120,7 @@ const sourceState: Rule = function* ({ inventory, infos, gap, target }) {
       'An earlier cutover has fenced the source, so its target may have later writes.',
     );
   if (unreachable.length > 0) yield warning(`A cutover cannot fence ${describeProblems(unreachable)}.`);
-  for (const text of [gap, new IndependentKeyCount(inventory).openSlotError(), ...remarks])
+  for (const text of [sides.source.hints.gap, new IndependentKeyCount(inventory).openSlotError(), ...remarks])
     if (text) yield warning(text);
   const writable = servers.filter(({ info }) => info.get('slave_read_only') === '0').map(({ name }) => name);
   if (writable.length > 0)

@@ -25,8 +25,8 @@ import {
   type Probe,
 } from './denied-command-probes.js';
 
-/** A rollback does not usually send these commands to the source. */
-const UNUSED: readonly Probe[] = ['PSYNC', 'REPLCONF', 'FLUSHALL', 'EVAL_RO'];
+/** A rollback does not usually send these commands to the source's masters, or only to those with a fence. */
+const UNUSED: readonly Probe[] = ['PSYNC', 'REPLCONF', 'FLUSHALL', 'EVAL_RO', ...USER_CHANGES];
 
 export async function rehearse(
   context: MigrationContext,
@@ -35,13 +35,11 @@ export async function rehearse(
 ): Promise<FlushCommand> {
   const { source } = context;
   const { masters } = await source.shards();
-  const denials = new Map(
-    await denialsAt(
-      source,
-      masters,
-      PROBES.filter((probe) => !UNUSED.includes(probe)),
-    ),
-  );
+  const used = PROBES.filter((probe) => !UNUSED.includes(probe));
+  const denials = new Map([
+    ...(await denialsAt(source, masters, used)),
+    ...(await denialsAt(source, inventory.servers.filter(hasReadFence), USER_CHANGES)),
+  ]);
   if (denials.has('FLUSHDB'))
     for (const [probe, reason] of await denialsAt(source, masters, ['FLUSHALL'])) denials.set(probe, reason);
   const expectAllowed = (probes: readonly Probe[]): void => {
@@ -53,7 +51,7 @@ export async function rehearse(
   const hasBlocked = inventory.servers.some(({ info }) => Number(info.get('blocked_clients')) > 0);
   expectAllowed([...READS, ...KEY_WRITES]);
   if (usesFence) expectAllowed(FENCED_WRITES);
-  if (inventory.servers.some(hasReadFence)) expectAllowed(USER_CHANGES);
+  expectAllowed(USER_CHANGES);
   if (denials.has(flush)) expectAllowed(['FLUSHDB', 'FLUSHALL']);
   if (flush === 'FLUSHALL' && saves) expectAllowed(['BGSAVE']);
   if (hasBlocked) expectAllowed(['CLIENT LIST', 'CLIENT UNBLOCK']);

@@ -45,7 +45,6 @@ export function copyBack(
         onEvent({ event: 'copying', totalKeys: state.keyCount, ...progress });
       },
     }));
-    for (const writer of writers) await writer.unblockClients();
     const maxPayloadBytes = await maxPayloadBytesOf(source);
     for (const [index, { link }] of masters.all.entries())
       await sinks[index].send(await emptying(link, flush));

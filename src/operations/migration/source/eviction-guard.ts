@@ -1,7 +1,7 @@
 /** Keeps the reading of a server from making it evict keys. */
 import { formatAddress } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
-import { formatBytes } from '../../../base/text/format.js';
+import { counted, formatBytes } from '../../../base/text/format.js';
 import { countedBytes } from '../checking/target-memory-capacity.js';
 import { refuse } from '../errors.js';
 import type { MigrationSide } from '../migration-side.js';
@@ -64,7 +64,7 @@ export class EvictionGuard {
 
 export function describeEvictions(serverName: string, count: number): string {
   return (
-    `${serverName} has evicted ${count} ${count === 1 ? 'key' : 'keys'} while it was read, perhaps to make room for the replies. ` +
+    `${serverName} has evicted ${counted(count, 'key')} while it was read, perhaps to make room for the replies. ` +
     'A running `vedette migrate follow` copies evictions to the target.'
   );
 }

@@ -31,18 +31,6 @@ export class FencedWriter implements BatchSink {
     private readonly needsOldForms: boolean,
   ) {}
 
-  /** A BLPOP that passed the fence before it was set would consume copied elements. */
-  async unblockClients(): Promise<void> {
-    const blockedCount = (await this.link.info('clients')).get('blocked_clients');
-    if (blockedCount === '0') return;
-    // If the server does not list its blocked clients, the verification finds what one has consumed.
-    const list = await this.link.request(['CLIENT', 'LIST']);
-    if (list.type === 'error' && blockedCount !== undefined)
-      throw this.link.refusal(list.text, 'CLIENT LIST');
-    for (const [, id] of textOf(list).matchAll(/^id=(\d+) .* flags=\w*b/gm))
-      await this.link.call('CLIENT', 'UNBLOCK', id, 'ERROR');
-  }
-
   async send(batch: Buffer): Promise<void> {
     const request = new Request();
     const commands: Args[] = [];

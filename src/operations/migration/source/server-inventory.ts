@@ -172,7 +172,7 @@ class Search {
   }
 }
 
-export function nodeIdOf({ nodes }: Pick<SourceServer, 'nodes'>): string | undefined {
+function nodeIdOf({ nodes }: Pick<SourceServer, 'nodes'>): string | undefined {
   return nodes.find(({ flags }) => flags.has('myself'))?.id;
 }
 

@@ -1,6 +1,6 @@
 /** Detects from one address whether it belongs to a single server, a Sentinel group, a cluster or members of `vedette serve`. */
 import * as v from 'valibot';
-import { parseJson } from '../../../base/platform/json-schemas.js';
+import { addressList, parseJson } from '../../../base/platform/json-schemas.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
@@ -32,7 +32,7 @@ export interface Detection {
 
 const topologyShape = v.object({
   mode: v.picklist(['server', 'sentinel', 'cluster']),
-  seeds: v.array(v.object({ host: v.string(), port: v.number() })),
+  seeds: addressList,
   name: v.nullable(v.string()),
 });
 

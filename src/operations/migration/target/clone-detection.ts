@@ -1,6 +1,6 @@
 /** The migration record travels with the data, so a clone of the target has it too. So the record names the target that it belongs to. */
 import * as v from 'valibot';
-import { parseJson } from '../../../base/platform/json-schemas.js';
+import { addressList, parseJson } from '../../../base/platform/json-schemas.js';
 import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import {
   MIGRATION_COMMAND,
@@ -22,7 +22,7 @@ import type { TargetMigrationState } from './target-migration-state.js';
 const ownerShape = v.object({
   label: v.nullable(labelShape),
   /** The servers of the first shard, starting with its master. */
-  servers: v.array(v.object({ host: v.string(), port: v.number() })),
+  servers: addressList,
 });
 
 /** The fields that make these servers the target. */

@@ -132,16 +132,19 @@ test.each(['kill', 'terminate'] as const)(
   async (stop) => {
     const migration = new ForwardedMigration('restarts');
     const { world } = migration;
+    migration.connect('s1')('EVAL', 'for n = 1, 500 do redis.call("SET", n, n) end', '0');
     await migration.run(null, 'follow');
     await migration.run(0, 'forward');
     const application = (migration.application = new Application(world.virtualWorld, ['side']));
+    // A server answers the proxies while it replays the history of its record.
+    const options = { ...THREE, directives: ['key-load-delay 1000'] };
     for (const early of [world.masters, ['c'], THREE.members]) {
       await migration.pass(500);
       for (const host of THREE.members) world[stop](host);
       await migration.pass(30_000, () => !THREE.members.some((host) => world.isRunning(host)));
-      for (const host of early) world.start(host, THREE);
+      for (const host of early) world.start(host, options);
       await migration.pass(2000);
-      for (const host of THREE.members) if (!early.includes(host)) world.start(host, THREE);
+      for (const host of THREE.members) if (!early.includes(host)) world.start(host, options);
       untilReady(world, THREE.members);
     }
     await migration.expectAllWritesAt('source');
