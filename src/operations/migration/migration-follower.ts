@@ -1,6 +1,7 @@
 /**
  * The step `follow`. It keeps no state of its own: after any failure it drops its links, reads the positions that the target has
  * stored with the data, and continues from there. So a failover on either side and a restart are the same case.
+ * It ends at the cutover, at a signal, and when a second follower claims the target.
  */
 import { delay } from '../../base/platform/delay.js';
 import { formatAddress, sameAddress } from '../../client/address.js';

@@ -32,7 +32,7 @@ export function addMigrateCommands(
     .description('migrate a running Redis, Valkey or Vedette into an empty group')
     .addHelpText(
       'after',
-      '\nExit status: 0 success, 1 failure, 2 blockers or differences, 3 a server is unavailable.',
+      '\nExit status: 0 success, 1 failure, 2 blockers or differences, 3 a server is unavailable (worth a retry).',
     );
   const add = (step: Step, description: string): Command => {
     const command = migrate.command(step).description(description);
@@ -57,7 +57,7 @@ export function addMigrateCommands(
         millisecondsFrom(1),
         15_000,
       )
-      .option('--json', 'print JSON, one object per line; the last one is the result')
+      .option('--json', 'print JSON lines: progress has an event, and the last one has ok, or also code and error')
       .action(async () => {
         useDefaultCa(command, platform);
         const { runStep } = await import('./run-migration-step.js');
@@ -108,7 +108,7 @@ export function addMigrateCommands(
 }
 
 function addSourceOptions(command: Command, isRequired: boolean): void {
-  const description = 'the source: any server, sentinel, cluster node or member, as HOST:PORT or URL';
+  const description = 'the source: any server, sentinel, cluster node or member, as HOST:PORT or URL; add servers behind NAT with commas';
   command
     .addOption(new Option('--from <address>', description).makeOptionMandatory(isRequired))
     .option('--name <name>', "the master's name, if the source's sentinels monitor several")

@@ -132,11 +132,15 @@ test.each(['kill', 'terminate'] as const)(
   async (stop) => {
     const migration = new ForwardedMigration('restarts');
     const { world } = migration;
-    migration.connect('s1')('EVAL', 'for n = 1, 500 do redis.call("SET", n, n) end', '0');
     await migration.run(null, 'follow');
+    const source = migration.connect('s1');
+    for (let count = 0; count < 300; count++) {
+      source('INCR', 'before');
+      await migration.pass(2);
+    }
     await migration.run(0, 'forward');
     const application = (migration.application = new Application(world.virtualWorld, ['side']));
-    // A server answers the proxies while it replays the history of its record.
+    // A server answers the proxies while it slowly replays these writes, with the record from before the forwarding.
     const options = { ...THREE, directives: ['key-load-delay 1000'] };
     for (const early of [world.masters, ['c'], THREE.members]) {
       await migration.pass(500);
