@@ -22,7 +22,7 @@ import { targetError, TargetMigrationState } from './target/target-migration-sta
 /** A proxy's first connection to the source, including the discovery by sentinels, takes less than this. */
 const CONNECT_LIMIT_MS = 3000;
 const MAX_LISTED = 5;
-const OR_STOP = 'Correct that, or end the forwarding with `vedette migrate forward --stop`.';
+const OR_STOP = 'To do without the forwarding, run `vedette migrate forward --stop`.';
 const NO_FORWARDING = { forwardsTo: '', trial: '', probing: '' };
 
 export interface ForwardResult {

@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import { PASSWORD } from '../../../simulator/serve/served-world.js';
 import { THREE, untilReady } from '../../../support/served-calls.js';
-import { Application } from './application.js';
 import { ForwardedMigration, type RunningStep, type SourceOptions } from './forwarded-migration.js';
 
 const SOURCES = ['s1', 's2'];
@@ -139,20 +138,21 @@ test.each(['kill', 'terminate'] as const)(
       await migration.pass(2);
     }
     await migration.run(0, 'forward');
-    const application = (migration.application = new Application(world.virtualWorld, ['side']));
+    // The client has no scripts, because a proxy with scripts waits until a server has loaded its data.
+    const client = migration.connect('side');
     // A server answers the proxies while it slowly replays these writes, with the record from before the forwarding.
     const options = { ...THREE, directives: ['key-load-delay 1000'] };
     for (const early of [world.masters, ['c'], THREE.members]) {
-      await migration.pass(500);
+      const count = Number(client('INCR', 'n'));
       for (const host of THREE.members) world[stop](host);
       await migration.pass(30_000, () => !THREE.members.some((host) => world.isRunning(host)));
       for (const host of early) world.start(host, options);
       await migration.pass(2000);
+      expect(client('INCR', 'n')).toBe(count + 1);
       for (const host of THREE.members) if (!early.includes(host)) world.start(host, options);
       untilReady(world, THREE.members);
+      expect(client('INCR', 'n')).toBe(count + 2);
     }
-    await migration.expectAllWritesAt('source');
-    expect(application.subscriptionCount).toBe(1);
   },
 );
 
