@@ -12,6 +12,7 @@ import {
 import { memoryError } from './checking/target-memory-capacity.js';
 import { INCOMPLETE_SOURCE } from './checking/preflight-rules.js';
 import { readFenceGaps } from './checking/denied-command-probes.js';
+import { refusedLogins } from './checking/forwarding-blockers.js';
 import { expectNoInterruption, retrying, type MigrationContext } from './context.js';
 import { FullResyncGuard } from './copying/full-resync-guard.js';
 import { reasonForFullSync } from './copying/partial-resync-decision.js';
@@ -176,8 +177,11 @@ export class Cutover {
     if (isForwarding(state.first) && options.areWritersStopped)
       refuse('The proxies forward to the source, so it needs its fence. Leave out --writers-stopped.');
     if (state.first.scanned !== undefined && state.hasRetainedKeys) refuse(INCOMPLETE_SCAN);
-    const widening = options.allowsWiderDefault === true ? null : (await planAccess(context, state)).widening;
-    if (widening !== null) refuse(widening);
+    const { widening, logins } = await planAccess(context, state);
+    if (widening !== null && options.allowsWiderDefault !== true) refuse(widening);
+    // A password may have changed since `forward`.
+    const refused = isForwarding(state.first) ? refusedLogins(logins) : [];
+    if (refused.length > 0) refuse(`The proxies cannot move their clients. ${refused.join(' ')}`);
     if (options.areWritersStopped) this.counters = await writeCounters(context.source);
     else {
       this.expectNoReads(await readFenceGaps(context.source, inventory), state);

@@ -92,7 +92,7 @@ export function forwardingWarnings(logins: readonly LoginMismatch[]): string[] {
   return logins.filter(({ overlap }) => overlap === 'some').map(describeLogin);
 }
 
-function refusedLogins(logins: readonly LoginMismatch[]): string[] {
+export function refusedLogins(logins: readonly LoginMismatch[]): string[] {
   return logins.filter(({ overlap }) => overlap !== 'some').map(describeLogin);
 }
 

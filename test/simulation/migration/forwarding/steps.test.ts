@@ -72,6 +72,15 @@ test('`check` names a different password, and `forward` refuses it until the sou
   expect(migration.connect('a')('INCR', 'n')).toBe(1);
 });
 
+test('a cutover refuses a password that has changed at the source since `forward`', async () => {
+  const migration = new ForwardedMigration('steps', { hasSentinel: false });
+  await migration.run(null, 'follow');
+  await migration.run(0, 'forward');
+  for (const name of ['s1', 's2']) migration.connect(name)('ACL', 'SETUSER', 'default', 'resetpass', '>new');
+  migration.password = 'new';
+  expect(await migration.run(1, 'cutover')).toContain('cannot move their clients');
+});
+
 test('`forward` names a proxy that cannot reach the source, and leaves the forwarding off', async () => {
   const migration = await following();
   const { virtualWorld } = migration.world;
