@@ -54,6 +54,8 @@ export interface SessionReport {
   readonly executedEnd: number | null;
   /** The replies to the oldest commands in the queue. */
   readonly replies: readonly (Buffer | 'missing' | 'repeatable')[];
+  /** Whether the master belongs to the source of a migration. */
+  readonly isAtSource?: boolean;
 }
 
 export interface Evidence {
@@ -153,7 +155,7 @@ function commandsInFlight(clientContext: ClientContext, evidence: Evidence): Com
     let outcome: KnownOutcome;
     if (queue.settled.has(number)) outcome = { is: 'settled' };
     else if (link?.discarded.has(number) === true) outcome = { is: 'repeatable' };
-    else outcome = outcomeAtFence(sent, link, clientContext) ?? outcomeOf(sent, evidence, refusals);
+    else outcome = outcomeAtFence(sent, evidence, clientContext) ?? outcomeOf(sent, evidence, refusals);
     if (kind === Kind.Exec && hasFailedTransaction && outcome.is === 'unknown')
       outcome = { is: 'repeatable' };
     if (endsTransaction(kind)) hasFailedTransaction = false;
@@ -185,13 +187,18 @@ interface SentCommand {
 
 /** Null unless the command has got an error that the fence of a migration may have caused. */
 function outcomeAtFence(
-  { number, kind, command }: SentCommand,
-  link: LostLink | null,
+  { number, index, kind, command }: SentCommand,
+  { link, session }: Evidence,
   { context, refusals }: ClientContext,
 ): KnownOutcome | null {
-  if (link === null || link.migrationRouteCount === null) return null;
-  const reply = link.replies.get(number);
-  if (reply === undefined || !mayComeFromFence(kind, command, reply, refusals)) return null;
+  const reply = link?.replies.get(number);
+  if (link === null || reply === undefined) {
+    // Nothing shows since when the session has kept this error. The command has had no effect, so it is sent again.
+    const recorded = session?.isAtSource === true ? session.replies.at(index) : undefined;
+    const isRefused = typeof recorded === 'object' && mayComeFromFence(kind, command, recorded, refusals);
+    return isRefused ? { is: 'refused', reply: recorded } : null;
+  }
+  if (link.migrationRouteCount === null || !mayComeFromFence(kind, command, reply, refusals)) return null;
   if (link.migrationRouteCount !== context.forwarding?.changeCount) return { is: 'refused', reply };
   const isEarned = refusalOf(reply) === null && !(link.wasInterrupted && kind === Kind.BlockingWrite);
   return isEarned ? { is: 'answered', reply } : null;

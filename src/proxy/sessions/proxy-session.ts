@@ -202,6 +202,7 @@ export class ProxySession {
     return {
       writes: isLost ? 'lost' : this.writes > 0 ? 'kept' : 'unknown',
       incarnation: opened.incarnation,
+      isAtSource: opened.server.context.isSource,
       sentEnd,
       ...matched,
     };

@@ -156,6 +156,17 @@ test.each(['kill', 'terminate'] as const)(
   },
 );
 
+test("a proxy that learns of a cutover during its rollback resends what the source's sessions have recorded as denied", async () => {
+  const migration = await underLoad({ hasSessions: true });
+  const heal = migration.world.virtualWorld.network.partition(['side'], THREE.members);
+  await migration.run(0, 'cutover');
+  (await startUntil(migration, 'rollback --yes', 'exporting')).kill();
+  heal();
+  await migration.pass(3000);
+  await migration.run(0, 'rollback --yes');
+  await migration.expectAllWritesAt('source');
+});
+
 test('no flag permits a cutover that could not stop the reads of a late proxy', async () => {
   const migration = await underLoad({ hasSentinel: false });
   changeUser(migration, `weak on >${PASSWORD} ~* &* +@all -acl|setuser`);
