@@ -13,8 +13,7 @@ import type { SlotMigrations } from './slot-migration/slot-migrations.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { Slot } from './view/slots.js';
 import type { SlotClaimConflicts } from './shard-elections/slot-claim-conflicts.js';
-
-export type ManualFailoverKind = 'coordinated' | 'force' | 'takeover';
+import type { ManualFailoverKind } from './elections/manual-failover.js';
 
 /** One connection of the bus that belongs to a known node (CLUSTER LINKS). */
 export interface LinkReport {

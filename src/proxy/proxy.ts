@@ -11,7 +11,8 @@ import { commandLimitBytes, OversizedCommands } from './cluster/oversized-comman
 import { ClusterClient } from './cluster/cluster-client.js';
 import { ShardMap } from './cluster/map/shard-map.js';
 import { ClientIdMapping } from './cluster/client-id-mapping.js';
-import type { ProxyContext, ProxyPlatform } from './context.js';
+import type { ProxyContext } from './context.js';
+import type { ProxyPlatform } from './resources.js';
 import { newCounters, type ProxyCounters } from './counters.js';
 import type { ProxyError } from './errors.js';
 import { FailureLog } from './failure-log.js';
@@ -43,7 +44,7 @@ export class Proxy {
   isRefusing = false;
   onRouteChange: (() => void) | null = null;
 
-  private readonly context: ProxyContext;
+  private readonly context: ProxyContext & { forwarding: Forwarding | null };
   private readonly failureLog: FailureLog;
   private servers: MasterRoute | ShardMap;
   /** The destination of the main port. */

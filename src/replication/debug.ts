@@ -1,9 +1,9 @@
 /** DEBUG subcommands with which tests cause faults of replication. */
 import { encodeCommands } from '../base/resp/command-writer.js';
 import type { CommandHandler } from '../engine/server/dispatch/command.js';
-import type { Replication } from './replication.js';
+import type { History } from './stream/history.js';
 
-export function replicationDebugSubcommands({ history }: Replication): [string, CommandHandler][] {
+export function replicationDebugSubcommands(history: History): [string, CommandHandler][] {
   return [
     [
       // Appends a command to the stream without executing it here.

@@ -28,19 +28,19 @@ export function replicationSection(server: Server, replication: Replication): In
 }
 
 /** A replica that is still loading has no role yet. */
-export function isShownAsMaster(server: Server, { role }: Replication): boolean {
-  return role === null && server.config.values.replicaof === null;
+export function isShownAsMaster(server: Server, { isMaster }: Replication): boolean {
+  return isMaster && server.config.values.replicaof === null;
 }
 
 /** All fields but those of a durable group. */
 export function writeReplicationFields(info: InfoWriter, server: Server, replication: Replication): void {
-  const { role } = replication;
+  const { asReplica } = replication;
   const { replicaof } = server.config.values;
   info.field('role', isShownAsMaster(server, replication) ? 'master' : 'slave');
-  if (role !== null) writeReplicaFields(info, server, role, replication);
+  if (asReplica !== null) writeReplicaFields(info, server, asReplica, replication);
   else if (replicaof !== null) writeStartingReplicaFields(info, server, replicaof);
   // Sentinels replace a master that its replicas refuse.
-  if (role !== null && replication.guard.checksMaster) {
+  if (asReplica !== null && replication.guard.checksMaster) {
     info.field('empty_master', replication.guard.isRefusing ? 'refused' : 'none');
     const { blockage } = replication.guard.replica;
     if (blockage !== null) {

@@ -5,9 +5,31 @@
 import { HEARTBEAT_MS } from '../failover/durable/timeouts.js';
 import { CRON_MS } from '../engine/server/cron-timer.js';
 import type { Server } from '../engine/server/server.js';
-import type { Replication } from './replication.js';
+import type { History } from './stream/history.js';
+import type { TranslatedReplicationStream } from './stream/translated-replication-stream.js';
+import type { Replicas } from './master/replicas.js';
+import type { DiskBacklog } from './disk-backlog/disk-backlog.js';
+import type { FullSync } from './master/full-sync.js';
+import type { CoordinatedFailover } from './switchover/coordinated-failover.js';
+import type { EndOfTurnFlush } from './stream/end-of-turn-flush.js';
+import type { DurableGroup } from './group/durable-group.js';
+import type { ReplicaRole } from './replica/replica-role.js';
 
 const SECOND_MS = 1000;
+
+export interface PeriodicComponents {
+  readonly history: History;
+  readonly translated: TranslatedReplicationStream;
+  readonly replicas: Replicas;
+  readonly diskBacklog: DiskBacklog;
+  readonly fullSync: FullSync;
+  readonly failover: CoordinatedFailover;
+  readonly turnEnd: EndOfTurnFlush;
+  readonly group: DurableGroup;
+  readonly isMaster: boolean;
+  readonly asReplica: ReplicaRole | null;
+  endBacklog(): void;
+}
 
 export class PeriodicWork {
   private lastSecondMs: number;
@@ -16,7 +38,7 @@ export class PeriodicWork {
 
   constructor(
     private readonly server: Server,
-    private readonly replication: Replication,
+    private readonly replication: PeriodicComponents,
   ) {
     this.lastSecondMs = server.steadyNowMs;
     this.lastPingMs = server.steadyNowMs;
@@ -24,22 +46,22 @@ export class PeriodicWork {
 
   /** Called several times per second (`hz`). */
   run(nowMs: number): void {
-    const { role } = this.replication;
+    const { asReplica } = this.replication;
     if (nowMs - this.lastSecondMs >= SECOND_MS) {
       this.lastSecondMs = nowMs;
       this.everySecond(nowMs);
-    } else if (role?.link.hasAppliedMore === true) {
+    } else if (asReplica?.link.hasAppliedMore === true) {
       // Redis acknowledges once per second. Acknowledging more often speeds up WAIT on a Redis master, and failovers.
-      role.acknowledge();
+      asReplica.acknowledge();
     }
-    if (role === null && this.replication.group.sendsHeartbeats) this.sendHeartbeat(nowMs);
+    if (asReplica === null && this.replication.group.sendsHeartbeats) this.sendHeartbeat(nowMs);
     if (!this.server.memory.process.isFull) this.replication.history.stream.backlog?.preparePages();
   }
 
   private everySecond(nowMs: number): void {
     const { replicas, fullSync, turnEnd } = this.replication;
-    this.replication.role?.link.everySecond(nowMs);
-    this.replication.role?.acknowledge();
+    this.replication.asReplica?.link.everySecond(nowMs);
+    this.replication.asReplica?.acknowledge();
     replicas.everySecond(nowMs);
     fullSync.everySecond(nowMs);
     turnEnd.signalProgress();
@@ -47,7 +69,7 @@ export class PeriodicWork {
     this.replication.translated.history?.stream.backlog?.releaseSpare();
     this.replication.group.everySecond();
     this.replication.diskBacklog.everySecond();
-    if (this.replication.role !== null) return this.replication.translated.keepAlive(nowMs);
+    if (!this.replication.isMaster) return this.replication.translated.keepAlive(nowMs);
     this.pingReplicas(nowMs, this.server.config.values['repl-ping-replica-period'] * SECOND_MS);
     this.freeUnusedBacklog(nowMs);
   }

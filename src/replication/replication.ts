@@ -1,5 +1,5 @@
 /**
- * Replication of one server: composes the components of this directory, and registers commands and callbacks with the server.
+ * Replication of one server: composes the components of this directory, and registers their callbacks with the server.
  *
  * Clients, Sentinel and Cluster decide about the role; this class only carries out their decisions.
  */
@@ -9,22 +9,16 @@ import type { Persistence } from '../engine/persistence/persistence.js';
 import type { StreamPosition } from '../engine/persistence/snapshot/snapshot-frame.js';
 import { BeforeRepliesRank } from '../engine/server/pre-reply-hooks.js';
 import type { Client } from '../engine/server/clients/client.js';
-import { INFO_ORDER } from '../engine/server/info.js';
 import type { Server } from '../engine/server/server.js';
 import { followBacklogSize } from './stream/backlog-size.js';
 import { WriteQuorumWait } from './group/write-quorum-wait.js';
 import { AckWaiters } from './master/ack-waiters.js';
-import { failoverCommand } from './commands/failover-command.js';
-import { roleCommands } from './commands/role-commands.js';
-import { syncCommands } from './commands/sync-commands.js';
-import { waitCommands } from './commands/wait-commands.js';
 import {
   CoordinatedFailover,
   type FailoverOptions,
   type FailoverTarget,
   type RoleChanger,
 } from './switchover/coordinated-failover.js';
-import { replicationDebugSubcommands } from './debug.js';
 import { DiskBacklog } from './disk-backlog/disk-backlog.js';
 import { DurableGroup } from './group/durable-group.js';
 import { SentinelAnnouncements, announceChange } from './switchover/sentinel-announcements.js';
@@ -40,7 +34,6 @@ import { History } from './stream/history.js';
 import type { HistoryEnd } from './dataset/histories.js';
 import { forksOf } from './ids-and-offsets.js';
 import { replicationMemory } from './stream/replication-memory.js';
-import { replicationSection } from './info-section.js';
 import { DataLossGuard } from './data-loss-guard/data-loss-guard.js';
 import type { Assignment } from './data-loss-guard/resync-verdict.js';
 import type { ReplicaRole } from './replica/replica-role.js';
@@ -130,8 +123,8 @@ export class Replication {
       },
       isDurable: () => this.group.isEnabled,
       unloadedPosition: () => this.rewind.unloadedPosition,
-      onIdle: () => this.role?.link.retryNow(),
-      reconnect: () => this.role?.link.reconnect(),
+      onIdle: () => this.asReplica?.link.retryNow(),
+      reconnect: () => this.asReplica?.link.reconnect(),
     });
     this.serverRole = new ServerRole({
       server,
@@ -158,7 +151,7 @@ export class Replication {
     this.waiters = new AckWaiters(server, this.replicas, persistence.aof, () => turnEnd.requestAcks());
     server.divergenceListeners.push(() => {
       // On a replica, the writes of its local clients are not in its stream anyway.
-      if (this.role !== null) return;
+      if (!this.isMaster) return;
       this.history.changeId();
       this.replicas.disconnectAll();
     });
@@ -209,7 +202,12 @@ export class Replication {
     return this.serverRole.effects.misdirectedClients;
   }
 
-  get role(): ReplicaRole | null {
+  get isMaster(): boolean {
+    return this.serverRole.asReplica === null;
+  }
+
+  /** The state that only a replica has, such as the link to its master. */
+  get asReplica(): ReplicaRole | null {
     return this.serverRole.asReplica;
   }
 
@@ -224,7 +222,7 @@ export class Replication {
 
   /** Whether this cluster node may give up the data of its shard now. If not, it is saving them to a file. */
   mayLeaveShard(): boolean {
-    return this.guard.durable.allowsLeaving(this.role?.link.isUp === true);
+    return this.guard.durable.allowsLeaving(this.asReplica?.link.isUp === true);
   }
 
   /** Null when no replica could resume from a snapshot taken now. */
@@ -269,8 +267,8 @@ export class Replication {
     const lastWrite = this.server.propagation.isEmpty ? this.guard.dataset.writesEnd : null;
     if (lastWrite === null) return null;
     const isConfirmed = this.group.isEstablished && acknowledged.reachedOffset > 0;
-    const end =
-      1 + Math.min(lastWrite.end - 1, history.offset, isConfirmed ? acknowledged.reachedOffset : Infinity);
+    const written = Math.min(lastWrite.end - 1, history.offset);
+    const end = 1 + (isConfirmed ? Math.min(written, acknowledged.reachedOffset) : written);
     const resumable = history.lineage.slice(0, Math.min(maxHistories, 1 + forksOf(history.identity).length));
     return { replid: (resumable.findLast((each) => each.end >= end) ?? resumable[0]).replid, end };
   }
@@ -309,7 +307,7 @@ export class Replication {
 
   /** Closes the link to the master and cancels all timers. The server closes the connections of the replicas. */
   close(): void {
-    this.role?.close();
+    this.asReplica?.close();
     this.fullSync.close();
     this.failover.close();
     this.groupSwitchover.close();
@@ -325,12 +323,12 @@ export class Replication {
     if (this.failover.isActive) return "NOMASTERLINK Can't SYNC while failing over";
     if (catchUpPosition !== null) {
       // A master's stream may go on with writes that no group has. A replica with such writes has no position.
-      const position = this.role === null ? null : this.streamPosition;
+      const position = this.isMaster ? null : this.streamPosition;
       const isAtPosition =
         position?.term !== undefined && catchUpPosition === `${position.term} ${position.offset}`;
       return isAtPosition ? null : 'NOMASTERLINK This server is no replica at that place of the history';
     }
-    return this.role !== null && !this.role.link.isUp
+    return this.asReplica !== null && !this.asReplica.link.isUp
       ? "NOMASTERLINK Can't SYNC while not connected with my master"
       : null;
   }
@@ -349,7 +347,7 @@ export class Replication {
       sessions: () => replicas.list,
       aof,
       history,
-      link: () => this.role?.link ?? null,
+      link: () => this.asReplica?.link ?? null,
       offset: () => this.processedOffset,
       acknowledgedOffset: () => this.acknowledged.reachedOffset,
       isOutvoted: () => this.consistency.isOutvoted,
@@ -361,8 +359,8 @@ export class Replication {
       reconnect: () => {
         // A snapshot transfer is not interrupted; the group checks the master after it. Nor is a switchover, whose new master polls on
         // another connection than the one on which this server waits for it.
-        if (this.role?.progress !== null || this.failover.isSwitchingOver) return;
-        const { link } = this.role;
+        if (this.asReplica?.progress !== null || this.failover.isSwitchingOver) return;
+        const { link } = this.asReplica;
         link.reconnect();
         link.shortenBackoff();
       },
@@ -390,7 +388,7 @@ export class Replication {
       onReplaced: () => this.acknowledged.stop(),
       onChange: () => {
         // In a switchover, reads are paused from now on, not only from the end of the turn.
-        if (this.role === null && !this.group.isLeading) server.pause.extendToReads('failover');
+        if (this.isMaster && !this.group.isLeading) server.pause.extendToReads('failover');
         turnEnd.signalProgress();
       },
     });
@@ -404,7 +402,7 @@ export class Replication {
       replicas,
       failover,
       announcement,
-      isMaster: () => this.role === null,
+      isMaster: () => this.isMaster,
       isDurable: () => this.group.isEnabled,
       addressOf: (session) => roleChanger.addressOf(session),
       stepDown: (master) => {
@@ -478,13 +476,6 @@ export class Replication {
 
   private register(): void {
     const { server } = this;
-    server.commands.register([
-      ...roleCommands(this),
-      ...syncCommands(this),
-      ...waitCommands(this),
-      failoverCommand(this),
-    ]);
-    server.info.add(INFO_ORDER.replication, replicationSection(server, this));
     server.beforeReplies.add(BeforeRepliesRank.ReplicationStream, this.turnEnd.writeStream);
     server.beforeReplies.add(BeforeRepliesRank.Acknowledgement, this.acknowledged.update);
     server.beforeReplies.add(BeforeRepliesRank.ReplicationProgress, this.turnEnd.useProgress);
@@ -493,8 +484,6 @@ export class Replication {
       this.periodicWork.run(server.steadyNowMs);
     });
     server.memory.pressure.releasable.push(new LaggingReplicas(server, this.history.stream, this.replicas));
-    for (const [name, handler] of replicationDebugSubcommands(this))
-      server.debugSubcommands.set(name, handler);
     server.flushAllListeners.push(() => this.fullSync.onFlushAll());
     server.clientCloseListeners.push((client) => this.onClientClosed(client));
     followBacklogSize(server, (sizeBytes) => {
@@ -504,18 +493,18 @@ export class Replication {
     server.shutdown.addParticipant(
       shutdownSwitchover(server, {
         strategy: () => this.switchoverStrategy,
-        isMaster: () => this.role === null,
+        isMaster: () => this.isMaster,
         isDurable: () => this.group.isEnabled,
         isPossible: () =>
           this.group.isEnabled
             ? this.group.canSwitchOver
-            : this.role === null && this.replicas.list.some(({ isOnline }) => isOnline),
+            : this.isMaster && this.replicas.list.some(({ isOnline }) => isOnline),
         onEnd: () => this.turnEnd.signalProgress(),
       }),
     );
     server.shutdown.addParticipant(this.group.shutdown);
     server.shutdown.addParticipant(
-      replicationShutdownWait(server, this.history, this.replicas, () => this.role === null),
+      replicationShutdownWait(server, this.history, this.replicas, () => this.isMaster),
     );
   }
 
@@ -528,10 +517,7 @@ export class Replication {
       this.fullSync.onReplicaGone(session);
       this.turnEnd.signalProgress();
     }
-    const { role } = this;
-    const applier = role?.link.applier;
-    if (applier !== undefined && applier !== null && applier.client === client) {
-      role?.link.onClientClosed(applier);
-    }
+    const link = this.asReplica?.link;
+    if (link?.applier?.client === client) link.onClientClosed(link.applier);
   }
 }

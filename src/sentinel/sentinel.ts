@@ -461,20 +461,20 @@ export class Sentinel implements InstanceWatcher {
   }
 
   #forgetGroup(master: MonitoredMaster): void {
-    this.failovers.drop(master);
-    for (const replica of master.replicas.values()) this.forget(replica);
-    for (const peer of master.peers.values()) this.forget(peer);
-    master.replicas.clear();
-    master.peers.clear();
+    this.#forgetDiscovered(master);
     this.forget(master);
   }
 
-  #resetMaster(master: MonitoredMaster): void {
+  #forgetDiscovered(master: MonitoredMaster): void {
     this.failovers.drop(master);
     for (const replica of master.replicas.values()) this.forget(replica);
     for (const peer of master.peers.values()) this.forget(peer);
     master.replicas.clear();
     master.peers.clear();
+  }
+
+  #resetMaster(master: MonitoredMaster): void {
+    this.#forgetDiscovered(master);
     master.reports.withdrawAll();
     master.agreement.clear();
     master.suspectedSinceMs = null;

@@ -143,7 +143,7 @@ async function run(site: Site, seed: number): Promise<void> {
     note();
     await backups.pass(1500);
     world.restart(master);
-    await backups.until(() => world.service(master).replication.role?.link.isUp === true);
+    await backups.until(() => world.service(master).replication.asReplica?.link.isUp === true);
     await backups.pass(3000);
   };
 

@@ -5,13 +5,13 @@ import type { GroupRecord } from '../../src/failover/durable/membership-record.j
 import { storedTerm } from '../../src/failover/durable/history-position.js';
 import { policiesOf } from '../../src/failover/durable/policies/index.js';
 import type {
-  PollResult,
   GroupAction,
   GroupEvent,
   GroupOutput,
-  ServerFacts,
   StartupState,
+  PollResult,
 } from '../../src/failover/durable/state-machine-types.js';
+import type { ServerFacts } from '../../src/failover/durable/server-facts.js';
 import { NO_TERM } from '../../src/failover/durable/term.js';
 import { SeededRandom } from '../../src/base/platform/virtual/index.js';
 import { memberId, recordOf } from './durable-world.js';

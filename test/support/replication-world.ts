@@ -17,10 +17,11 @@ import {
   type VirtualProcess,
   type WorldOptions,
 } from '../../src/base/platform/virtual/index.js';
-import { Replication } from '../../src/replication/replication.js';
-import { Scripting } from '../../src/engine/scripting/scripting.js';
+import type { Replication } from '../../src/replication/replication.js';
 import { Server } from '../../src/engine/server/server.js';
 import { encodeRequest, parseReply, type TestReply } from './resp.js';
+import { installScripting } from '../../src/engine/scripting/install-scripting.js';
+import { installReplication } from '../../src/replication/install-replication.js';
 
 export const PORT = 6379;
 /** Full resynchronizations begin immediately, unless a test configures a delay. */
@@ -107,7 +108,7 @@ export class ReplicatedServer {
     this.server.commands.register([...dataCommands, ...serverCommands]);
     this.persistence = new Persistence(this.server);
     this.migration = new Migration(this.server);
-    this.replication = new Replication({
+    this.replication = installReplication({
       server: this.server,
       persistence: this.persistence,
       onRoleChange: () => this.migration.roleChanged(),
@@ -131,7 +132,7 @@ export class ReplicatedServer {
 
   /** Lets the server run scripts and functions. */
   withScripting(): this {
-    new Scripting(this.server);
+    installScripting(this.server);
     return this;
   }
 
@@ -190,7 +191,7 @@ export class ReplicatedServer {
   }
 
   get isUp(): boolean {
-    return this.replication.role?.link.isUp === true;
+    return this.replication.asReplica?.link.isUp === true;
   }
 
   get offset(): number {

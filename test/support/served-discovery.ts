@@ -65,7 +65,7 @@ export function untilFollowing(
   limitMs = LIMIT_MS,
 ): void {
   world.until(() => {
-    const link = world.components.member(replica).dataService?.replication.role?.link;
+    const link = world.components.member(replica).dataService?.replication.asReplica?.link;
     return link?.host === master && link.isUp;
   }, limitMs);
 }

@@ -18,7 +18,7 @@ export class SessionWorld extends SimulatedWorld {
   }
 
   untilFollowing(name: string): void {
-    this.untilHolds(() => this.service(name).replication.role?.link.isUp === true);
+    this.untilHolds(() => this.service(name).replication.asReplica?.link.isUp === true);
     this.advance(50);
   }
 

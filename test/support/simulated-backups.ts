@@ -9,7 +9,7 @@ import type { FollowerSettings } from '../../src/operations/backup/following/con
 import { openArchive } from '../../src/operations/backup/format/catalog.js';
 import { joined, type BackupLocation } from '../../src/operations/backup/backup-location.js';
 import { archiveSource } from '../../src/operations/backup/restoring/archive-source.js';
-import { walk } from '../../src/operations/backup/restoring/dataset.js';
+import { walk } from '../../src/operations/backup/format/snapshot-walk.js';
 import type { RestoreObserver, RestoreRequest } from '../../src/operations/backup/restoring/request.js';
 import { ServerRestore } from '../../src/operations/backup/restoring/server-restore.js';
 import { SlotRestore } from '../../src/operations/backup/restoring/slot-restore.js';

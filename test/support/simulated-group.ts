@@ -79,7 +79,7 @@ export class Group extends SimulatedSentinels {
   }
 
   untilUp(name: string): void {
-    this.untilHolds(() => this.service(name).replication.role?.link.isUp === true);
+    this.untilHolds(() => this.service(name).replication.asReplica?.link.isUp === true);
   }
 
   /** A client that records in this list when its connection closes. */

@@ -20,3 +20,9 @@ export const PROBE_PADDING = '.'.repeat(1500);
  * had come with EVAL. Other servers ignore the case, so the command works on all of them and needs no extra permission.
  */
 export const LOAD_EVICTABLE = 'LoaD';
+
+/** A held command of these users would block the health checks behind it. */
+export const PROBING_USERS: ReadonlySet<string> = new Set([
+  `${INTERNAL_USER_PREFIX}member`,
+  `${INTERNAL_USER_PREFIX}proxy`,
+]);

@@ -7,7 +7,8 @@ import { isWord } from '../../base/resp/ascii.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 import { toNodeId } from '../../failover/node-ids.js';
-import type { ClusterActions, ManualFailoverKind } from '../cluster-actions.js';
+import type { ClusterActions } from '../cluster-actions.js';
+import type { ManualFailoverKind } from '../elections/manual-failover.js';
 import { BUS_PORT_OFFSET } from '../nodes-file/codec.js';
 import {
   ADMIN_FLAGS,

@@ -70,7 +70,7 @@ export class DatasetLineage {
     const { view } = this.context;
     const { master } = view.myself;
     const { replicaof } = this.context.values;
-    if (master === null || this.replication.role === null) return false;
+    if (master === null || this.replication.isMaster) return false;
     return replicaof?.host === master.host && replicaof.port === replicationPortOf(master, view);
   }
 

@@ -9,7 +9,6 @@ import type { ClientPause } from '../../engine/server/dispatch/client-pause.js';
 import type { Shutdown } from '../../engine/server/shutdown.js';
 import type { BusLink } from '../bus/link.js';
 import type { MessageHeader } from '../bus/message.js';
-import type { ManualFailoverKind } from '../cluster-actions.js';
 import type { ElectionAttempt } from './election-attempt.js';
 import { describeNode } from '../events/failover-event-publisher.js';
 import type { DatasetLineage } from './dataset-lineage.js';
@@ -17,6 +16,8 @@ import type { BusMessageSender } from '../messaging/bus-message-sender.js';
 import type { NodeContext } from '../node-context.js';
 import { MANUAL_FAILOVER_MS } from '../rules/voting.js';
 import type { KnownNode } from '../view/node.js';
+
+export type ManualFailoverKind = 'coordinated' | 'force' | 'takeover';
 
 /** The pause of writes may last twice as long as the failover, in case the replica wins late. */
 const PAUSE_MS = 2 * MANUAL_FAILOVER_MS;

@@ -52,7 +52,7 @@ export class LocalRole {
       this.dependencies.group.isEnabled
     )
       return false;
-    return lineage.hasKeys && replication.role?.link.isUp !== true;
+    return lineage.hasKeys && replication.asReplica?.link.isUp !== true;
   }
 
   follow(master: KnownNode): void {
@@ -61,7 +61,7 @@ export class LocalRole {
     const { myself } = view;
     if (lineage.beforeFollowing(master)) {
       this.forgetShard();
-      if (replication.role?.link.isUp === true && myself.master?.health === 'alive')
+      if (replication.asReplica?.link.isUp === true && myself.master?.health === 'alive')
         replication.guard.asynchronous.onLeftLiveMaster();
     }
     if (myself.isMaster) {
@@ -94,7 +94,7 @@ export class LocalRole {
 
   /** Called when an operator repeats CLUSTER REPLICATE. A replica that has halted at a command resumes replication. */
   synchronizeAgain(): void {
-    this.dependencies.replication.role?.synchronizeAgain();
+    this.dependencies.replication.asReplica?.synchronizeAgain();
   }
 
   /**
@@ -103,7 +103,8 @@ export class LocalRole {
    */
   onPong(node: KnownNode): void {
     const { context, replication, group } = this.dependencies;
-    if (node === context.view.myself.master && group.isEnabled) replication.role?.link.dropSilentAttempt();
+    if (node === context.view.myself.master && group.isEnabled)
+      replication.asReplica?.link.dropSilentAttempt();
   }
 
   /** Makes replication follow this node's master at its present address. */
@@ -112,11 +113,11 @@ export class LocalRole {
     const { master } = context.view.myself;
     if (master === null || master.host === '' || master.hasNoAddress) return;
     const port = replicationPortOf(master, context.view);
-    const isSameMaster = master === this.followed && replication.role !== null;
+    const isSameMaster = master === this.followed && !replication.isMaster;
     this.followed = master;
     if (!lineage.isFollowingMaster)
       replication.follow({ host: master.host, port }, isSameMaster ? 'same' : 'failover');
-    else if (replication.role?.link.isUp === true) lineage.markSynchronized();
+    else if (replication.asReplica?.link.isUp === true) lineage.markSynchronized();
   }
 
   /** Classifies the node that has responded at the address to which replication has connected. */

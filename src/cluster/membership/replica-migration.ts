@@ -43,7 +43,7 @@ export class ReplicaMigration {
     const { context } = this;
     const { myself } = context.view;
     const { master } = myself;
-    if (master === null || this.replication.role?.link.isUp !== true) return false;
+    if (master === null || this.replication.asReplica?.link.isUp !== true) return false;
     if (nowMs - this.requestedAtMs < RESPONSE_TTL_MS)
       return keepsDataWithoutMe(context.view, this.requestedAtMs, barrier);
     this.requestedAtMs = nowMs;

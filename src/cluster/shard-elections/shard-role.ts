@@ -101,7 +101,7 @@ export class ShardRole {
       .sort((a, b) => b.dataReceivedMs - a.dataReceivedMs || isMaster(b) - isMaster(a))
       .at(0);
     if (!this.hasStarted || leader === undefined) return;
-    const link = replication.role?.link;
+    const link = replication.asReplica?.link;
     if (leader !== view.myself.master || link === undefined) this.follow(leader);
     else if (link.isUp) link.reconnect();
     else link.onMasterAlive();
@@ -114,7 +114,7 @@ export class ShardRole {
   handleHeader(sender: KnownNode, { masterId }: MessageHeader): void {
     const { context, replication, manualFailover } = this.dependencies;
     const { myself, usesShardElections } = context.view;
-    const { group, role } = replication;
+    const { group, asReplica } = replication;
     if (sender === myself.master) this.masterOfMasterId = masterId;
     if (usesShardElections && !group.isLeading && this.endsShardElections(sender))
       this.dependencies.committedSlots.setElectionMode(false);
@@ -125,7 +125,7 @@ export class ShardRole {
       sender === myself.master
     )
       return;
-    const isLinked = role?.link.isUp === true || role?.link.stateName === 'sync';
+    const isLinked = asReplica?.link.isUp === true || asReplica?.link.stateName === 'sync';
     // A former master keeps serving its replicas, but their acknowledgements count only at the leader.
     const leads = group.isLeading && !this.isReplacedBy(sender);
     const isMasterGone = sender.id === this.masterOfMasterId || myself.master?.hasNoAddress === true;

@@ -18,7 +18,6 @@ import type { Blob } from './compact-encodings.js';
 import { dialectOf, TEMPLATES_VERSION, type Dialect } from './dialect.js';
 import { DEFAULT_RDB_VERSION, OTHER_MEANING, StringEncoding, ValueTypeCode } from './format.js';
 import { corrupt, ExpansionOutOfMemory, unsupported } from './errors.js';
-import type { HashTemplates } from './hash-templates.js';
 import { expandInWorkspace, expandLzf, fitsWorkspace, MAX_LZF_EXPANSION } from './lzf.js';
 
 /** Thrown when more bytes are needed. It does not mean an error. */
@@ -43,7 +42,7 @@ export class RdbInput {
   mayExpand: ExpansionCheck | null = null;
   /** Whether a loaded value is consumed before anything else is read, so that it may refer to bytes of the input or of a shared buffer. */
   lendsBytes = false;
-  templates: HashTemplates | null = null;
+  templates: { open(id: number): RdbInput | null } | null = null;
   private window = NO_BYTES;
   private view = viewOf(NO_BYTES);
   private position = 0;

@@ -4,18 +4,28 @@ import { SYNTAX_ERROR } from '../commands/error-texts.js';
 import { isError } from '../../base/platform/is-error.js';
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import type { Client } from '../server/clients/client.js';
-import { type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
+import type { CommandHandler, CommandSpec } from '../server/dispatch/command.js';
 import { DATASET_LOST } from './discarded-dataset-state.js';
 import { loadFileSync } from './loading/snapshot-file-load.js';
-import type { Persistence } from './persistence.js';
 import { dumpCommands } from './dump-commands.js';
+import type { Snapshots } from './snapshots.js';
+import type { Saving } from './saving.js';
+import type { Loading } from './loading.js';
+import type { Aof } from './aof/aof.js';
 
 const IN_PROGRESS = 'ERR Background save already in progress';
 const AOF_IN_PROGRESS =
   "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule a " +
   'BGSAVE whenever possible.';
 
-export function persistenceCommands(persistence: Persistence): CommandSpec[] {
+export interface PersistenceParts {
+  readonly snapshots: Snapshots;
+  readonly saving: Saving;
+  readonly loading: Loading;
+  readonly aof: Aof;
+}
+
+export function persistenceCommands(persistence: PersistenceParts): CommandSpec[] {
   return [
     {
       name: 'save',
@@ -53,11 +63,11 @@ export function persistenceCommands(persistence: Persistence): CommandSpec[] {
         client.reply.integer(Math.floor(client.server.persistenceStatus.lastSaveAtMs / 1000));
       },
     },
-    ...dumpCommands(persistence),
+    ...dumpCommands(persistence.snapshots),
   ];
 }
 
-export function persistenceDebugSubcommands(persistence: Persistence): [string, CommandHandler][] {
+export function persistenceDebugSubcommands(persistence: PersistenceParts): [string, CommandHandler][] {
   return [
     ['reload', (client, request) => reload(persistence, client, request.texts())],
     [
@@ -67,7 +77,7 @@ export function persistenceDebugSubcommands(persistence: Persistence): [string, 
   ];
 }
 
-function save({ saving, aof }: Persistence, { reply, server }: Client): void {
+function save({ saving, aof }: PersistenceParts, { reply, server }: Client): void {
   if (server.persistenceStatus.isDatasetLost) return reply.error(`ERR ${DATASET_LOST}`);
   if (!saving.isRunning && aof.rewrites.isRunning) aof.postponeRewrite();
   if (saving.isBusy) reply.error(IN_PROGRESS);
@@ -75,11 +85,11 @@ function save({ saving, aof }: Persistence, { reply, server }: Client): void {
   else reply.error(blockerText(saving) ?? 'ERR');
 }
 
-function blockerText({ blocker }: Persistence['saving']): string | null {
+function blockerText({ blocker }: Saving): string | null {
   return blocker === null ? null : `ERR Can't save: ${blocker.message}`;
 }
 
-function backgroundSave({ saving, aof }: Persistence, client: Client, args: readonly string[]): void {
+function backgroundSave({ saving, aof }: PersistenceParts, client: Client, args: readonly string[]): void {
   const { reply, server } = client;
   const blocker = blockerText(saving);
   if (args.length === 2 && isWord(args[1], 'cancel')) {
@@ -111,7 +121,7 @@ function backgroundSave({ saving, aof }: Persistence, client: Client, args: read
   }
 }
 
-function cancelSave(saving: Persistence['saving'], { reply }: Client): void {
+function cancelSave(saving: Saving, { reply }: Client): void {
   const wasScheduled = saving.unschedule();
   if (saving.isRunning) {
     saving.abort('cancelled by BGSAVE CANCEL');
@@ -121,7 +131,7 @@ function cancelSave(saving: Persistence['saving'], { reply }: Client): void {
 }
 
 /** DEBUG RELOAD [NOSAVE] [NOFLUSH] [MERGE]: saves, empties and reloads the dataset. The server is blocked meanwhile. */
-function reload(persistence: Persistence, client: Client, args: readonly string[]): void {
+function reload(persistence: PersistenceParts, client: Client, args: readonly string[]): void {
   const { server, reply } = client;
   const { saving, loading, snapshots } = persistence;
   const words = args.slice(2).map(toLowerAscii);
@@ -159,8 +169,8 @@ function reload(persistence: Persistence, client: Client, args: readonly string[
   reply.ok();
 }
 
-function skipChecksums(persistence: Persistence, { reply }: Client, args: readonly string[]): void {
+function skipChecksums(persistence: PersistenceParts, { reply }: Client, args: readonly string[]): void {
   if (args.length !== 3) return reply.error(SYNTAX_ERROR);
-  persistence.verifiesChecksums = args[2] === '0';
+  persistence.snapshots.verifiesChecksums = args[2] === '0';
   reply.ok();
 }

@@ -13,7 +13,6 @@ import { DOES_NOT_FIT } from '../server/memory/process-memory.js';
 import { extensionOf, needsSteps } from '../../data/value-types/index.js';
 import { markFor } from './lru-lfu-conversion.js';
 import { expansionCheckOf, LargeRestorePayloads } from './large-restore-payloads.js';
-import type { Persistence } from './persistence.js';
 import { decodePayloadIn, DumpEncoder } from './rdb/dump-payload.js';
 import { propagateRestore } from './restore-propagation.js';
 import {
@@ -22,6 +21,7 @@ import {
   UnwritableData,
   versionOfKey,
 } from './snapshot/rdb-version-choice.js';
+import type { Snapshots } from './snapshots.js';
 
 export const RESTORED = keyEvent('Generic', 'restore');
 
@@ -37,10 +37,10 @@ const reads = commandsWith({
   tips: ['nondeterministic_output'],
 });
 
-export function dumpCommands(persistence: Persistence): CommandSpec[] {
-  const largePayloads = new LargeRestorePayloads(persistence);
+export function dumpCommands(snapshots: Snapshots): CommandSpec[] {
+  const largePayloads = new LargeRestorePayloads(snapshots);
   const encoders = new Map<number, DumpEncoder>();
-  const handler: CommandHandler = (client, request) => restore(persistence, largePayloads, client, request);
+  const handler: CommandHandler = (client, request) => restore(snapshots, largePayloads, client, request);
   const restores = commandsWith({
     group: 'generic',
     changes: [
@@ -59,7 +59,7 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
   });
   return [
     reads('dump key@0', 2, '2.6.0', 'Serializes a value.', (client, request) =>
-      dump(persistence, encoders, client, request),
+      dump(snapshots, encoders, client, request),
     ),
     restores(`restore ${RESTORE_SYNTAX}`, -4, '2.6.0', 'Creates a key from a payload of DUMP.', handler),
     restores(
@@ -86,7 +86,7 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
 
 /** @param encoders by their options */
 function dump(
-  { snapshots }: Persistence,
+  snapshots: Snapshots,
   encoders: Map<number, DumpEncoder>,
   client: Client,
   request: Request,
@@ -125,7 +125,7 @@ interface RestoreOptions {
 }
 
 function restore(
-  persistence: Persistence,
+  snapshots: Snapshots,
   largePayloads: LargeRestorePayloads,
   client: Client,
   request: Request,
@@ -149,7 +149,7 @@ function restore(
       request.startOf(3),
       request.endOf(3),
       keyspace.limits,
-      persistence.verifiesChecksums,
+      snapshots.verifiesChecksums,
     );
   if (!decoded.ok) {
     if (decoded.problem === 'memory') return reply.error(DOES_NOT_FIT);
@@ -181,13 +181,7 @@ function restore(
   entry.recreate(decoded.content, atMs);
   entry.access = markFor(options, config.values['maxmemory-policy'], keyspace.accessMark, keyspace.nowMs);
   entry.changed(RESTORED);
-  propagateRestore(
-    client,
-    request,
-    entry,
-    atMs !== null && !options.isAbsolute,
-    persistence.snapshots.classicVersion,
-  );
+  propagateRestore(client, request, entry, atMs !== null && !options.isAbsolute, snapshots.classicVersion);
 }
 
 /** Under `vedette serve`, importing a slot key by key evicts nothing. Other clusters evict, as Redis does. */

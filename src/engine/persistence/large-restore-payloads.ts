@@ -3,9 +3,9 @@ import type { DetachedValue } from '../../data/keyspace/value.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { LongArgument } from '../server/dispatch/incremental-argument-parsing.js';
-import type { Persistence } from './persistence.js';
 import type { DecodedDump } from './rdb/dump-payload.js';
 import { LargeDumpReader } from './rdb/large-dump-reader.js';
+import type { Snapshots } from './snapshots.js';
 
 /** A payload of this size takes a few milliseconds. */
 const LARGE_BYTES = 64 * 1024;
@@ -28,7 +28,7 @@ export class LargeRestorePayloads {
   /** The readers by the requests of their commands. A request stays the same object while its command is postponed. */
   private readonly readers = new WeakMap<Request, LargeDumpReader>();
 
-  constructor(private readonly persistence: Persistence) {}
+  constructor(private readonly snapshots: Snapshots) {}
 
   static isLarge(request: Request): boolean {
     return request.lengthOf(3) >= LARGE_BYTES;
@@ -42,7 +42,7 @@ export class LargeRestorePayloads {
       reader = new LargeDumpReader(
         request.buffer.subarray(request.startOf(3), request.endOf(3)),
         client.server.keyspace.limits,
-        this.persistence.verifiesChecksums,
+        this.snapshots.verifiesChecksums,
         expansionCheckOf(client),
       );
       this.readers.set(request, reader);

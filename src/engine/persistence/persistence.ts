@@ -36,8 +36,6 @@ export class Persistence {
   readonly datasetLoss: DiscardedDatasetState;
   readonly replicaSnapshots: ReplicaSnapshots;
   readonly rescuedFiles: RescuedFiles;
-  /** False after DEBUG SET-SKIP-CHECKSUM-VALIDATION: RESTORE then accepts payloads with a wrong checksum. */
-  verifiesChecksums = true;
   private readonly order: FileOrder;
   private startFile: StartFile | null = null;
   /** Whether `appendonly` is yes only until the start has loaded the AOF. */
@@ -50,7 +48,7 @@ export class Persistence {
     this.loading = new Loading(server);
     this.temporaries = new TemporaryFiles(server);
     this.locks = new FileLocks(server);
-    this.rescuedFiles = new RescuedFiles(server, this);
+    this.rescuedFiles = new RescuedFiles(server, this.snapshots, this.temporaries, () => this.saving);
     // The AOF is created before Saving, so that a shutdown makes the AOF durable before it takes a last snapshot.
     this.aof = new Aof(
       server,
@@ -80,7 +78,7 @@ export class Persistence {
         decode: (payload, mayExpand) => {
           const decoded = decodeFunctionsPayload(
             Buffer.from(payload, 'latin1'),
-            this.verifiesChecksums,
+            this.snapshots.verifiesChecksums,
             mayExpand,
           );
           if (decoded.ok) return decoded.content;

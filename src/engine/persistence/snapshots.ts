@@ -10,7 +10,7 @@ import { accessReader } from './lru-lfu-conversion.js';
 import { NEWEST_REDIS_VERSION } from '../../data/rdb/dialect.js';
 import type { WritableRdbVersion } from '../../data/rdb/format.js';
 import type { BackLengthForm } from '../../data/rdb/listpack-size.js';
-import { auxFields, BY_MEMBER_FIELD, SnapshotFrame, type StreamPosition } from './snapshot/snapshot-frame.js';
+import { auxFields, SnapshotFrame, type StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotWalk, type SnapshotOptions, type SnapshotReceiver } from './snapshot/snapshot-walk.js';
 import {
   configuredBackLengths,
@@ -25,6 +25,8 @@ import { FingerprintWalk } from './fingerprint/fingerprint-walk.js';
 import type { Fingerprint } from './fingerprint/fingerprint.js';
 
 export class Snapshots {
+  /** False after DEBUG SET-SKIP-CHECKSUM-VALIDATION: RESTORE then accepts payloads with a wrong checksum. */
+  verifiesChecksums = true;
   /** The function libraries of a server that cannot run functions. Its snapshots still include them. */
   private keptFunctions: readonly string[] = [];
   /** Functions that return the auxiliary fields for state that travels with the dataset, by field name. An empty field is left out. */
@@ -132,8 +134,8 @@ export class Snapshots {
       position,
       isAofBase: purpose === 'base',
     });
-    const memberId = server.ports.administration?.memberId;
-    if (purpose === 'file' && memberId !== undefined) aux.push([BY_MEMBER_FIELD, memberId]);
+    const mark = server.ports.administration?.snapshotMark;
+    if (purpose === 'file' && mark !== undefined) aux.push(mark);
     for (const [name, read] of this.auxFields) {
       const value = read();
       if (value !== '') aux.push([name, value]);

@@ -20,6 +20,11 @@ export interface ScriptHost {
   log(level: ScriptLogLevel, message: string): void;
 }
 
+/** What a store of scripts or functions needs. */
+export interface EngineHost extends ScriptHost {
+  createEngine(): ScriptEngine;
+}
+
 export type ScriptLogLevel = 'debug' | 'verbose' | 'notice' | 'warning';
 
 const LOG_LEVELS: readonly ScriptLogLevel[] = ['debug', 'verbose', 'notice', 'warning'];

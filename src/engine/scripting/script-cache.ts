@@ -13,7 +13,8 @@ import { LuaSyntaxError } from './lua/error.js';
 import { ScriptLookupCache } from './script-lookup-cache.js';
 import { readDeclaration, type ScriptFlags } from './script-flags.js';
 import type { ScriptEngine } from './script-engine.js';
-import type { Scripting } from './scripting.js';
+import type { Server } from '../server/server.js';
+import type { EngineHost } from './redis-api.js';
 
 export interface CachedScript {
   readonly sha: string;
@@ -49,7 +50,10 @@ export class ScriptCache implements ReleasableMemory {
   /** The estimated memory of the sources and of the compiled code. */
   bytes = 0;
 
-  constructor(private readonly scripting: Scripting) {}
+  constructor(
+    private readonly server: Server,
+    private readonly host: EngineHost,
+  ) {}
 
   get size(): number {
     return this.scripts.size;
@@ -61,7 +65,7 @@ export class ScriptCache implements ReleasableMemory {
 
   get engine(): ScriptEngine {
     if (this.createdEngine !== null) return this.createdEngine;
-    const engine = this.scripting.createEngine();
+    const engine = this.host.createEngine();
     engine.setGlobal('KEYS', engine.list([]));
     engine.setGlobal('ARGV', engine.list([]));
     engine.makeReadOnly();
@@ -126,14 +130,14 @@ export class ScriptCache implements ReleasableMemory {
       this.scripts.delete(script.sha);
       this.evictableBytes -= bytesOf(script);
       this.bytes -= bytesOf(script);
-      this.scripting.server.statistics.evictedScripts++;
+      this.server.statistics.evictedScripts++;
     }
     this.recentBySha.clear();
     this.recentBySource.clear();
   }
 
   private get shareBytes(): number {
-    const { config, memory } = this.scripting.server;
+    const { config, memory } = this.server;
     const maxmemory = memoryLimitBytes(config.values);
     const shareBytes = Math.min(
       maxmemory === 0 ? Infinity : maxmemory * MAXMEMORY_SHARE,
@@ -143,12 +147,12 @@ export class ScriptCache implements ReleasableMemory {
   }
 
   private loadSource(source: string): CachedScript | string {
-    const sha = this.scripting.sha1Hex(source);
+    const sha = this.host.sha1Hex(source);
     const known = this.scripts.get(sha);
     if (known !== undefined) return used(known);
     this.makeRoom();
     // A master's scripts must run, whatever the memory.
-    const { memory, role } = this.scripting.server;
+    const { memory, role } = this.server;
     if (memory.process.isFull && role === 'master') return PROCESS_IS_FULL;
     const declaration = readDeclaration(source);
     if (declaration.kind === 'invalid') return declaration.text;

@@ -18,18 +18,33 @@ import type { Heap } from './lua/heap.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 import { ReplyCollector } from './reply-collector.js';
-import type { ScriptRun } from './script-run.js';
-import { CrossShardGuard, type Undoer } from './cross-shard-guard.js';
+import { CrossShardGuard, type Undoer, type ScriptOrigin } from './cross-shard-guard.js';
+import type { ScriptSlots } from '../server/dispatch/cluster-slot-rules.js';
+import type { Machine } from './lua/machine.js';
+import type { ScriptFlags } from './script-flags.js';
 
 const SHORT_REQUEST_BYTES = 64 * 1024;
 
 const STALE = 'ERR Can not execute the command on a stale replica.';
 
+/** The running script (script-run.ts), as far as it decides about the commands that it calls. */
+export interface CallingScript extends ScriptSlots {
+  readonly client: Client;
+  readonly options: {
+    readonly engine: { readonly machine: Machine };
+    readonly origin: ScriptOrigin;
+    readonly flags: ScriptFlags;
+    readonly isReadOnly: boolean;
+    readonly isOutOfMemory: boolean;
+  };
+  hasWritten: boolean;
+}
+
 export class ScriptClient implements Undoer {
   private readonly client: Client;
   private readonly collector: ReplyCollector;
   private readonly encoder: RedisCallEncoder;
-  private run: ScriptRun | null = null;
+  private run: CallingScript | null = null;
   /** Null unless the caller is a client of a cluster's proxy, and other shards have keys. */
   private guard: CrossShardGuard | null = null;
   private readonly ruleOnGate = (rank: GateRank, command: Command): string | null =>
@@ -55,7 +70,7 @@ export class ScriptClient implements Undoer {
     this.collector.protocol = version;
   }
 
-  begin(run: ScriptRun): void {
+  begin(run: CallingScript): void {
     const { client } = this;
     const caller = run.client;
     const rules = caller.fence === null ? null : (this.server.ports.cluster?.slotRules ?? null);
@@ -90,7 +105,13 @@ export class ScriptClient implements Undoer {
    * Runs a command of a script and returns its reply, which may be an error. The command's arguments are `count` values from `values[from]`
    * on, and its request takes at most `maxBytes`.
    */
-  call(run: ScriptRun, values: readonly LuaValue[], from: number, count: number, maxBytes: number): LuaValue {
+  call(
+    run: CallingScript,
+    values: readonly LuaValue[],
+    from: number,
+    count: number,
+    maxBytes: number,
+  ): LuaValue {
     const { client, collector, server } = this;
     if (!this.hasRoomFor(maxBytes)) {
       server.statistics.countError(DOES_NOT_FIT);
@@ -134,7 +155,7 @@ export class ScriptClient implements Undoer {
    * The error of the first check that refuses the command, in Redis's order, or null.
    * @throws LuaError if the guard ends the script
    */
-  private refusal(run: ScriptRun, command: Command | undefined, request: Request): string | null {
+  private refusal(run: CallingScript, command: Command | undefined, request: Request): string | null {
     if (command === undefined) return 'ERR Unknown Redis command called from script';
     if (!command.isCallable || !command.acceptsArgumentCount(request.count)) {
       return 'ERR Wrong number of args calling Redis command from script';
@@ -192,7 +213,7 @@ export class ScriptClient implements Undoer {
 }
 
 /** The effect of a gate on a script; see `Gates.refusalInScript`. */
-function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | string | null {
+function rulingOf(run: CallingScript, rank: GateRank, command: Command): 'ignore' | string | null {
   const { flags, isOutOfMemory } = run.options;
   switch (rank) {
     // The call of the script has passed these gates. The slot rules check the keys of each command.

@@ -1,5 +1,5 @@
 /**
- * The scripts and functions of a server: registers their commands and runs them. The engines are created when the first
+ * The scripts and functions of a server, and the checks before they run. The engines are created when the first
  * script arrives, so a server without scripts uses no memory for them.
  */
 import { blockCounts } from '../../data/keyspace/store/block-allocator.js';
@@ -9,9 +9,7 @@ import { GateRank } from '../server/dispatch/command-gates.js';
 import type { ScriptMemory } from '../server/function-libraries.js';
 import type { Server } from '../server/server.js';
 import { ScriptCommandFlags } from './script-command-flags.js';
-import { evalCommands } from './eval-commands.js';
 import type { ForwardedArgument } from './forwarded-argument.js';
-import { functionCommands } from './functions/commands.js';
 import { FunctionStore } from './functions/store.js';
 import type { LuaFunction } from './lua/function.js';
 import { Heap } from './lua/heap.js';
@@ -21,12 +19,11 @@ import {
   API_NAMES,
   redisLibrary,
   setRedisVersion,
-  type ScriptHost,
   type ScriptLogLevel,
+  type EngineHost,
 } from './redis-api.js';
 import { ScriptCache } from './script-cache.js';
 import { ScriptClient } from './script-client.js';
-import { scriptCommand } from './script-commands.js';
 import { ScriptEngine } from './script-engine.js';
 import type { ScriptFlags } from './script-flags.js';
 import { ScriptRun } from './script-run.js';
@@ -56,7 +53,7 @@ export interface Invocation {
 /** Stands for the writes of a script in the checks before it begins. */
 const ANY_WRITE = requestOf(['set', '', '']);
 
-export class Scripting implements ScriptHost {
+export class Scripting implements EngineHost {
   running: ScriptRun | null = null;
   readonly cache: ScriptCache;
   readonly functions: FunctionStore;
@@ -71,7 +68,7 @@ export class Scripting implements ScriptHost {
 
   constructor(readonly server: Server) {
     this.redisVersion = server.config.values['reported-redis-version'];
-    this.cache = new ScriptCache(this);
+    this.cache = new ScriptCache(server, this);
     this.functions = new FunctionStore(this);
     server.portTable.install('scripting', {
       functions: this.functions,
@@ -79,7 +76,6 @@ export class Scripting implements ScriptHost {
       bytes: () => this.cache.bytes + this.functions.bytes,
     });
     server.memory.pressure.releasable.push(this.cache);
-    server.commands.register([...evalCommands(this), scriptCommand(this), ...functionCommands(this)]);
     server.debugSubcommands.set('set-disable-deny-scripts', ({ reply }, request) => {
       this.allowsDeniedCommands = request.text(2) === '1';
       reply.ok();

@@ -13,8 +13,10 @@ export interface Administration {
   readonly isOpenToClients: boolean;
   /** The id of the group's dataset; null if the member has named none. */
   readonly datasetId?: string | null;
-  /** The member's id, which is stored in the snapshots that this server saves. */
-  readonly memberId?: string;
+  /** The auxiliary field that marks the snapshots which this server saves as its own file. */
+  readonly snapshotMark?: [name: string, value: string];
+  /** The memory that other processes in this server's container need. */
+  readonly reservedBytes: number;
   /** Whether expiry is suspended, because the member may still have to correct the dataset's clock. */
   readonly holdsExpiry?: boolean;
   /** Whether to defer an automatic AOF rewrite that is due, because another server of the machine may be rewriting. */
@@ -23,6 +25,8 @@ export interface Administration {
   defersFullSync?(): boolean;
   /** Called before a command is queued or executed. Returns an error text, true if it has postponed the command, or false. */
   intercept(client: Client, command: Command, request: Request): string | boolean;
+  /** Whether this is a command of the administration that can run beside a suspended script. */
+  isHarmless?(command: Command, request: Request): boolean;
   /** Whether CONFIG GET leaves out the directive for this client. */
   hides(client: Client, directive: string): boolean;
   /** Called when the running command has set these users or directives. Its reply is written when the group has the change. */

@@ -6,7 +6,7 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './membership-record.js';
-import type { ServerFacts } from './state-machine-types.js';
+import type { ServerFacts } from './server-facts.js';
 
 export function isSameAddress(a: MemberAddress, b: MemberAddress): boolean {
   return a.host === b.host && a.port === b.port;

@@ -10,44 +10,22 @@ import { isOtherGroup } from './master-acceptance-rules.js';
 import type { GroupRecord, MemberAddress } from './membership-record.js';
 import { invariant } from './invariant.js';
 import { MemberAddressSearch } from './member-address-search.js';
-import type { Campaign, PreVoteTally } from './election-policy.js';
-import type { PollResponse, MemberPoll, Poller } from './member-poll.js';
+import type { Campaign, PreVoteTally, Step } from './election-policy.js';
+import type { MemberPoll, Poller } from './member-poll.js';
 import { votesNeeded } from './quorum.js';
-import type { GroupRandom, Step } from './state-machine-types.js';
+import type { GroupRandom } from './state-machine-types.js';
 import {
   decideElection,
   lacksResponses,
   latestRecord,
   type PollContext,
-  type WinnerKind,
   type ElectionRefusal,
 } from './election-rule.js';
-import { compareTerms, NO_TERM, termAfter, type MemberId, type Term } from './term.js';
+import { compareTerms, NO_TERM, termAfter, type Term } from './term.js';
 import { SKEW_MS, STALL_MS } from './timeouts.js';
 import { waitAfterElection, type Wait } from './unavailability-reason.js';
 import type { VoterState } from './voter-state.js';
-
-export interface ElectionWin {
-  readonly kind: 'won';
-  readonly term: Term;
-  /** The latest record of the group. */
-  readonly record: GroupRecord;
-  readonly winnerKind: WinnerKind;
-  readonly voters: readonly MemberId[];
-  /** The recorded addresses of other members that turned out to lead back to the candidate. */
-  readonly selfAddresses: readonly MemberAddress[];
-}
-
-export interface ElectionLoss {
-  readonly kind: 'lost';
-  readonly why: ElectionRefusal;
-  /** A leading master that responded to the poll; null if there was none. */
-  readonly master: PollResponse | null;
-  /** For the refusal `behind`: the server that is ahead of the candidate. */
-  readonly ahead?: PollResponse;
-}
-
-export type Outcome = ElectionWin | ElectionLoss;
+import type { ElectionWin, ElectionLoss, Outcome } from './election-outcome.js';
 
 type PreVote = { readonly kind: 'pre-vote'; readonly poll: MemberPoll };
 /** The vote phase. The candidate persists its own promise, in `revision`, while the members respond. */

@@ -7,7 +7,7 @@
 import type { GroupRecord } from './membership-record.js';
 import { compareHistories, storedTerm, type HistoryPosition } from './history-position.js';
 import type { PollResponse } from './member-poll.js';
-import type { Step } from './state-machine-types.js';
+import type { Step } from './election-policy.js';
 import { DEFERRAL_MS, SKEW_MS } from './timeouts.js';
 import type { VoterState } from './voter-state.js';
 

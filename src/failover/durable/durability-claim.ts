@@ -7,7 +7,7 @@
 import * as v from 'valibot';
 import { compareHistories, serializeHistory, type HistoryPosition } from './history-position.js';
 import type { StateSaveTracker } from './state-save-tracker.js';
-import type { LoadedDataset, LogFacts } from './state-machine-types.js';
+import type { LoadedDataset, LogFacts } from './server-facts.js';
 import { historyShape, lenient } from './json-schemas.js';
 
 export type DurabilityClaim =

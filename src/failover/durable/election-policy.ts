@@ -4,44 +4,24 @@
  * commits.
  */
 import type { VoterStatus } from './voter-status.js';
-import type { ElectionLoss, Outcome } from './candidacy.js';
-import type { ElectionTimer } from './election-timer.js';
-import type { Follower } from './follower.js';
+import type { ElectionLoss, Outcome } from './election-outcome.js';
 import type { GroupRecord, MemberAddress } from './membership-record.js';
-import type { Leader } from './leader.js';
-import type { MemberAddressSearch } from './member-address-search.js';
+import type { MemberAddressSearch, AddressPolicy } from './member-address-search.js';
 import type { VoterPolicy } from './membership-change.js';
 import type { PollResponse, MemberPoll } from './member-poll.js';
-import type {
-  CampaignRequest,
-  GroupRandom,
-  TimedFacts,
-  ReplicaLink,
-  ServerFacts,
-  Step,
-} from './state-machine-types.js';
+import type { CampaignRequest, StepContext } from './state-machine-types.js';
+import type { TimedFacts, ReplicaLink, ServerFacts } from './server-facts.js';
 import type { ElectionRefusal } from './election-rule.js';
 import type { MemberId } from './term.js';
-import type { VoterState } from './voter-state.js';
 
-/** The state machine, as a policy sees it. */
-export interface MachineView {
-  readonly member: Pick<VoterState, 'recordAnnouncement' | 'recordAddressHint'>;
-  readonly follower: Pick<Follower, 'masterId' | 'refusal' | 'isSentToWorkingGroup'>;
-  readonly leader: Pick<Leader, 'isUnable'> | null;
-  readonly timer: ElectionTimer;
-  readonly random: GroupRandom;
-  readonly isCampaigning: boolean;
-  readonly isElected: boolean;
-  refusal: ElectionRefusal | null;
-  wasPromotedOnRequest: boolean;
-  status(context: TimedFacts): VoterStatus;
+export interface Step extends StepContext {
+  readonly policy: Policy;
 }
 
 /** Why a master campaigns: it has started, it doubts that it still leads, or it retries after a lost election. */
 export type CampaignTrigger = 'start' | 'doubt' | 'retry';
 
-export interface Policy {
+export interface Policy extends AddressPolicy {
   // When to campaign.
   /** The pause between two polls of a server without a master. */
   readonly pollIntervalMs: number;
@@ -59,10 +39,6 @@ export interface Policy {
   mayFoundGroup(facts: ServerFacts): boolean;
 
   // Whom to poll.
-  /** The addresses that a candidate polls in addition to those in its record. */
-  extraAddresses(facts: ServerFacts): readonly MemberAddress[];
-  /** The addresses that a candidate polls when too few voters respond. */
-  fallbackAddresses(facts: ServerFacts): readonly MemberAddress[];
   /** The servers to which a leader announces itself. `missing` has the addresses of the voters that are not connected. */
   announcementAddresses(
     facts: ServerFacts,

@@ -1,5 +1,5 @@
 /** The timestamps by which a server's policy decides when to campaign. They survive a change of policy. */
-import type { TimedFacts } from './state-machine-types.js';
+import type { TimedFacts } from './server-facts.js';
 import type { ElectionRefusal } from './election-rule.js';
 import { CANDIDATE_TIMEOUT_MS, DEFERRAL_MS, HEARTBEAT_MS } from './timeouts.js';
 

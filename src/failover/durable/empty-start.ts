@@ -8,7 +8,7 @@
 import { isWithinWindow } from '../restart-window.js';
 import type { GroupRecord } from './membership-record.js';
 import { hasFormed } from './quorum.js';
-import type { TimedFacts } from './state-machine-types.js';
+import type { TimedFacts } from './server-facts.js';
 import type { VoterStatus } from './voter-status.js';
 
 export class EmptyStart {

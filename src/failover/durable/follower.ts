@@ -16,7 +16,8 @@ import {
 import type { GroupMember, GroupRecord } from './membership-record.js';
 import { compareHistories } from './history-position.js';
 import { isFormed } from './quorum.js';
-import type { ServerFacts, Step } from './state-machine-types.js';
+import type { Step } from './election-policy.js';
+import type { ServerFacts } from './server-facts.js';
 import { compareTerms, type MemberId } from './term.js';
 import type { VoterState } from './voter-state.js';
 

@@ -18,7 +18,8 @@
  * on persisted state is returned only after the event `persisted`.
  */
 import type { VoterStatus } from './voter-status.js';
-import { Candidacy, type ElectionLoss, type ElectionWin } from './candidacy.js';
+import { Candidacy } from './candidacy.js';
+import type { ElectionLoss, ElectionWin } from './election-outcome.js';
 import { CandidateCatchUp } from './candidate-catch-up.js';
 import { ElectionTimer } from './election-timer.js';
 import { EmptyStart } from './empty-start.js';
@@ -28,7 +29,8 @@ import { hasDissolved, yieldsToOtherGroup } from './master-acceptance-rules.js';
 import type { GroupRecord } from './membership-record.js';
 import { invariant } from './invariant.js';
 import { Leader } from './leader.js';
-import type { Campaign, MachineView, CampaignTrigger, Policy } from './election-policy.js';
+import type { Campaign, CampaignTrigger, Policy, Step } from './election-policy.js';
+import type { MachineView } from './machine-view.js';
 import { Poller } from './member-poll.js';
 import { SeenPeers } from './seen-peers.js';
 import type {
@@ -37,10 +39,8 @@ import type {
   GroupEvent,
   GroupOutput,
   GroupRandom,
-  TimedFacts,
-  ServerFacts,
-  Step,
 } from './state-machine-types.js';
+import type { TimedFacts, ServerFacts } from './server-facts.js';
 import { describeElectionRefusal, lacksResponses, type ElectionRefusal } from './election-rule.js';
 import { compareTerms, forcedTermAfter, NO_TERM, type MemberId, type Term } from './term.js';
 import { GIVE_UP_MS, REFUSAL_REPORT_MS } from './timeouts.js';

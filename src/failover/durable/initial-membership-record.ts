@@ -1,8 +1,8 @@
 /** Builds the membership record with which a master of a durable group starts its term. */
-import type { ElectionWin } from './candidacy.js';
+import type { ElectionWin } from './election-outcome.js';
 import { hasMember, type GroupMember, type GroupRecord, type Membership } from './membership-record.js';
 import type { VoterPolicy } from './membership-change.js';
-import type { ServerFacts } from './state-machine-types.js';
+import type { ServerFacts } from './server-facts.js';
 import { termAfter } from './term.js';
 import type { VoterState } from './voter-state.js';
 

@@ -29,7 +29,9 @@ import {
 } from './quorum.js';
 import { QuorumCheck } from './quorum-check.js';
 import { asMember, ReplicaTracker } from './replica-tracker.js';
-import type { GroupAction, ReplicaLink, ServerFacts, Step } from './state-machine-types.js';
+import type { GroupAction } from './state-machine-types.js';
+import type { Step } from './election-policy.js';
+import type { ReplicaLink, ServerFacts } from './server-facts.js';
 import type { MemberId } from './term.js';
 import {
   INITIAL_MEMBERS_WAIT_MS,

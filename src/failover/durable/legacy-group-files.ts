@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import type { GroupRecord } from './membership-record.js';
 import { NO_HISTORY, serializeHistory, type HistoryPosition } from './history-position.js';
-import type { LoadedDataset } from './state-machine-types.js';
+import type { LoadedDataset } from './server-facts.js';
 import { NO_TERM, type Term } from './term.js';
 import { historyShape, lenient, validItems } from './json-schemas.js';
 

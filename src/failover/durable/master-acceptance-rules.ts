@@ -10,7 +10,7 @@ import {
 } from './membership-record.js';
 import { votesNeeded, hasFormed, isFormed } from './quorum.js';
 import { compareTerms } from './term.js';
-import type { Step } from './state-machine-types.js';
+import type { StepContext } from './state-machine-types.js';
 
 /** A replica that follows a master gives up its local data, so a member refuses a master for these reasons. */
 export type FollowingRefusal =
@@ -58,7 +58,7 @@ export function masterBeyondUpstream(self: VoterStatus, upstream: VoterStatus): 
   return master === undefined || master.host === '' ? null : master;
 }
 
-export function follow({ actions }: Step, { host, port }: MemberAddress): void {
+export function follow({ actions }: StepContext, { host, port }: MemberAddress): void {
   const reason = `The master of this durable group is ${formatAddress({ host, port })}. Following it.`;
   actions.push({ do: 'follow', master: { host, port }, reason });
 }

@@ -16,13 +16,25 @@ import {
 } from './membership-record.js';
 import type { MemberPoll } from './member-poll.js';
 import { membersNeeded } from './quorum.js';
-import type { Step } from './state-machine-types.js';
 import type { MemberId } from './term.js';
 import { RESPONSE_TIMEOUT_MS } from './timeouts.js';
 import type { VoterState } from './voter-state.js';
+import type { StepContext } from './state-machine-types.js';
+import type { ServerFacts } from './server-facts.js';
 
 /** A replica finds its master in the first round, and learns of the other replicas from it. */
 const HINT_ROUNDS = 2;
+
+export interface AddressPolicy {
+  /** The addresses that a candidate polls in addition to those in its record. */
+  extraAddresses(facts: ServerFacts): readonly MemberAddress[];
+  /** The addresses that a candidate polls when too few voters respond. */
+  fallbackAddresses(facts: ServerFacts): readonly MemberAddress[];
+}
+
+interface SearchStep extends StepContext {
+  readonly policy: AddressPolicy;
+}
 
 export class MemberAddressSearch {
   /** Further addresses at which members may be. */
@@ -37,14 +49,14 @@ export class MemberAddressSearch {
   ) {}
 
   /** Returns the addresses for a pre-vote. */
-  beginRound(step: Step): readonly MemberAddress[] {
+  beginRound(step: SearchStep): readonly MemberAddress[] {
     // After a power failure of all machines a member needs a moment to listen, and to make its new address known.
     this.#endMs = Math.min(this.#endMs, step.nowMs + RESPONSE_TIMEOUT_MS);
     return this.#allAddresses(step);
   }
 
   /** Adopts a later membership record. Returns true if it has addresses that the candidate has not polled. */
-  adoptLaterRecord(step: Step, latest: GroupRecord): boolean {
+  adoptLaterRecord(step: SearchStep, latest: GroupRecord): boolean {
     if (compareRecords(latest, this.record) <= 0) return false;
     const polled = this.#allAddresses(step);
     this.record = latest;
@@ -52,7 +64,7 @@ export class MemberAddressSearch {
   }
 
   /** Returns true if the responses name addresses that the record does not have. */
-  collectHints(step: Step, responses: readonly VoterStatus[]): boolean {
+  collectHints(step: SearchStep, responses: readonly VoterStatus[]): boolean {
     if (this.#hintRoundsLeft-- <= 0) return false;
     const polled = this.#allAddresses(step);
     const hints = [
@@ -79,14 +91,14 @@ export class MemberAddressSearch {
    * Whether to wait briefly for an out-of-sync member that has not responded. It may have just synchronized, and would lose to the new
    * master the writes that the others have lost.
    */
-  awaitsOutOfSyncServer({ nowMs }: Step, responses: readonly VoterStatus[]): boolean {
+  awaitsOutOfSyncServer({ nowMs }: SearchStep, responses: readonly VoterStatus[]): boolean {
     return (
       nowMs < this.#endMs && this.record.away.some((id) => !responses.some((each) => hasOrHadId(each, id)))
     );
   }
 
   /** Whether the poll waits for a voter that the last master has not recorded as out of sync. */
-  awaitsPresentVoter({ facts }: Step, poll: MemberPoll, silentId?: MemberId): boolean {
+  awaitsPresentVoter({ facts }: SearchStep, poll: MemberPoll, silentId?: MemberId): boolean {
     const present = this.#others.filter(({ id }) => id !== silentId && !this.record.away.includes(id));
     return addressesOf(this.record, present, facts.master?.host ?? null).some((each) =>
       poll.isAwaiting(each),
@@ -110,7 +122,7 @@ export class MemberAddressSearch {
   }
 
   /** The addresses for the vote. A local address or a hint is used only if a member has responded there. */
-  voteAddresses(step: Step, self: VoterStatus, preVote: MemberPoll): readonly MemberAddress[] {
+  voteAddresses(step: SearchStep, self: VoterStatus, preVote: MemberPoll): readonly MemberAddress[] {
     // A server of another group may have got the address of a member. A promise would depose its master.
     const isForeign = (address: MemberAddress): boolean =>
       preVote.responses.some(
@@ -124,11 +136,11 @@ export class MemberAddressSearch {
     return allMembers(this.record).filter(({ id }) => !this.member.isLocalId(id));
   }
 
-  #recordedAddresses({ facts }: Step): readonly MemberAddress[] {
+  #recordedAddresses({ facts }: SearchStep): readonly MemberAddress[] {
     return addressesOf(this.record, this.#others, facts.master?.host ?? null);
   }
 
-  #allAddresses(step: Step): readonly MemberAddress[] {
+  #allAddresses(step: SearchStep): readonly MemberAddress[] {
     const { announcedMaster } = this.member;
     return [
       ...this.#recordedAddresses(step),

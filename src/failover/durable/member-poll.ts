@@ -2,7 +2,7 @@
 import type { VoterStatus } from './voter-status.js';
 import { formatAddress, type GroupRecord, type MemberAddress } from './membership-record.js';
 import { invariant } from './invariant.js';
-import type { PollResult, Step } from './state-machine-types.js';
+import type { PollResult, StepContext } from './state-machine-types.js';
 import { NO_TERM, type Term } from './term.js';
 import { RESPONSE_TIMEOUT_MS, STALL_MS } from './timeouts.js';
 
@@ -138,7 +138,7 @@ export class Poller {
    * @param leading the membership record, if the poll comes from a leading master
    */
   begin(
-    { nowMs, actions }: Step,
+    { nowMs, actions }: StepContext,
     addresses: readonly MemberAddress[],
     term: Term,
     writes: PendingWrites = { addresses: [] },
@@ -154,7 +154,7 @@ export class Poller {
   }
 
   onResponse(
-    { nowMs }: Step,
+    { nowMs }: StepContext,
     id: number,
     address: MemberAddress,
     result: PollResult,
@@ -165,7 +165,7 @@ export class Poller {
     this.#usualResponseMs = this.#current.firstResponseMs ?? this.#usualResponseMs;
   }
 
-  advance(step: Step): void {
+  advance(step: StepContext): void {
     const poll = this.#current;
     if (poll === null || step.nowMs < poll.wakeAtMs) return;
     poll.expire(step.nowMs);
@@ -175,7 +175,7 @@ export class Poller {
   }
 
   /** Ends the poll, and closes the connections. */
-  end({ actions }: Step): void {
+  end({ actions }: StepContext): void {
     if (this.#current === null) return;
     this.#current.expire();
     this.#current = null;

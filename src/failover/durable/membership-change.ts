@@ -4,7 +4,7 @@
  */
 import { isSameLocation } from './addresses.js';
 import type { VoterStatus } from './voter-status.js';
-import type { ElectionWin } from './candidacy.js';
+import type { ElectionWin } from './election-outcome.js';
 import {
   allMembers,
   hasMember,
@@ -15,7 +15,7 @@ import {
 } from './membership-record.js';
 import type { HistoryPosition } from './history-position.js';
 import { hasWitness } from './quorum.js';
-import type { ServerFacts } from './state-machine-types.js';
+import type { ServerFacts } from './server-facts.js';
 import type { MemberId } from './term.js';
 import { SHORT_ABSENCE_MS } from './timeouts.js';
 

@@ -20,7 +20,8 @@ import {
 } from './membership-record.js';
 import type { PollResponse, MemberPoll, Poller } from './member-poll.js';
 import { acknowledgementsNeeded, hasFormed, isFormed } from './quorum.js';
-import type { ReplicaLink, Step } from './state-machine-types.js';
+import type { Step } from './election-policy.js';
+import type { ReplicaLink } from './server-facts.js';
 import { compareTerms, NO_TERM, type MemberId } from './term.js';
 import { RESPONSE_TIMEOUT_MS, RETRY_MS } from './timeouts.js';
 import type { WitnessTracker } from './witness-tracker.js';

@@ -6,7 +6,8 @@
  */
 import { isSameAddress } from './addresses.js';
 import type { GroupMember } from './membership-record.js';
-import type { ReplicaLink, Step } from './state-machine-types.js';
+import type { Step } from './election-policy.js';
+import type { ReplicaLink } from './server-facts.js';
 import type { MemberId } from './term.js';
 import { REPLICA_SILENCE_MS } from './timeouts.js';
 

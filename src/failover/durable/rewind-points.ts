@@ -115,3 +115,6 @@ export class RewindPoints {
     return { term: parseStoredTerm(term, this.fields.group), offset };
   }
 }
+
+/** The reply to REPLCONF HISTORY of a running server that does not lead. */
+export const NOT_LEADING = 'NOTLEADING';

@@ -21,7 +21,8 @@ import { isClaimTrue, DurabilityClaims, type LogOffsets } from './durability-cla
 import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './legacy-group-files.js';
 import type { PersistentState } from './persistent-state.js';
 import { StateSaveTracker } from './state-save-tracker.js';
-import type { GroupRandom, LoadedDataset, ServerFacts, StartupState } from './state-machine-types.js';
+import type { GroupRandom, StartupState } from './state-machine-types.js';
+import type { LoadedDataset, ServerFacts } from './server-facts.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
 
 /** The number of former ids that are kept besides those that the record names. A later record of the master may name them. */

@@ -5,7 +5,7 @@
 import { PROTOCOL_VERSION, UNNAMED_VERSION } from '../protocol-version.js';
 import type { VoterStatus } from './voter-status.js';
 import { formatRecord, parseAddress, parseRecord, type GroupRecord } from './membership-record.js';
-import type { Step } from './state-machine-types.js';
+import type { Step } from './election-policy.js';
 import { compareTerms, formatTerm, NO_TERM, parseTerm, type Term } from './term.js';
 import type { VoterState } from './voter-state.js';
 

@@ -59,6 +59,8 @@ import {
   type Instruction,
   type QuarantinedCall,
   type ServerStatus,
+  BY_MEMBER_FIELD,
+  MEMBER_PROCESS_BYTES,
 } from './member-protocol.js';
 import { quarantineRefusal } from './command-quarantine.js';
 import { ReplicaConfigQuery } from './replica-config-query.js';
@@ -77,6 +79,7 @@ export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolea
 
 export class ManagedServer implements Administration {
   readonly view: ServerStateReporter;
+  readonly reservedBytes = MEMBER_PROCESS_BYTES;
   isOpenToClients = false;
   private readonly probes: LinkProbes;
   private readonly dataset: ManagedDatasetIdentity;
@@ -128,8 +131,14 @@ export class ManagedServer implements Administration {
     return this.dataset.state?.label.id ?? null;
   }
 
-  get memberId(): string | undefined {
-    return this.dataset.state?.memberId;
+  get snapshotMark(): [string, string] | undefined {
+    const memberId = this.dataset.state?.memberId;
+    return memberId === undefined ? undefined : [BY_MEMBER_FIELD, memberId];
+  }
+
+  /** MEMBER TELL and MEMBER CHANGES may change users and settings. */
+  isHarmless({ fullName }: Command, request: Request): boolean {
+    return fullName === MEMBER_COMMAND && !request.isWord(1, 'tell') && !request.isWord(1, 'changes');
   }
 
   /**

@@ -23,6 +23,7 @@ import {
   type Changes,
   type LedgerPosition,
 } from './config-changes.js';
+import { MIB } from '../../base/platform/units.js';
 
 export const MEMBER_COMMAND = 'member';
 export const SERVER_IDLE = 1;
@@ -159,3 +160,9 @@ export const clockCorrectionShape = v.object({
 });
 
 export type ClockCorrection = v.InferOutput<typeof clockCorrectionShape>;
+
+/** An auxiliary field of a snapshot: the id of the member whose server has saved this snapshot as its own file. */
+export const BY_MEMBER_FIELD = 'saved-by-member';
+
+/** A member's own process, with its proxy, is in the same container as its server. */
+export const MEMBER_PROCESS_BYTES = 90 * MIB;

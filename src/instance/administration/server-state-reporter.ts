@@ -167,7 +167,7 @@ export class ServerStateReporter {
   /** A fingerprint of the state that can change without a step of the durable group. It is small, because each cron tick compares it. */
   private get serverState(): string {
     const status = this.server.persistenceStatus;
-    const { role, replicas, priority, group } = this.replication;
+    const { asReplica, replicas, priority, group } = this.replication;
     return [
       status.loading === null,
       status.aofRewriteInProgress || status.aofRewriteScheduled,
@@ -175,10 +175,10 @@ export class ServerStateReporter {
       this.replication.fullSync.isNeededByMember,
       status.aofLastWriteOk,
       this.server.memory.pressure.isExhausted,
-      role?.link.host,
-      role?.link.port,
-      role?.link.isUp,
-      role?.progress === null,
+      asReplica?.link.host,
+      asReplica?.link.port,
+      asReplica?.link.isUp,
+      asReplica?.progress === null,
       replicas.count,
       this.replication.history.identity.replid,
       priority,

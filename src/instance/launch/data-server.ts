@@ -18,9 +18,8 @@ import { Migration } from '../../engine/key-transfer/migration.js';
 import type { SnapshotFacts } from '../../engine/persistence/loading/keyspace-loader.js';
 import { Persistence } from '../../engine/persistence/persistence.js';
 import { prefetchAddress } from '../../base/platform/dns-cache.js';
-import { Replication } from '../../replication/replication.js';
+import type { Replication } from '../../replication/replication.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
-import { Scripting } from '../../engine/scripting/scripting.js';
 import { isAbsentCommand } from '../../engine/server/acl/unsupported-commands.js';
 import { Server } from '../../engine/server/server.js';
 import { MigrationTarget } from '../migration/migration-target.js';
@@ -30,6 +29,9 @@ import { reportLoadFailure } from './member-files.js';
 import { READY, type ServiceDependencies, type Service } from './server-lifecycle.js';
 import { checkFailedSyncs } from '../../replication/group/failed-fsync-check.js';
 import { checkLogLength, giveUpClaim } from '../../replication/group/truncated-aof-check.js';
+import { sessionCommand } from '../sessions/session-command.js';
+import { installScripting } from '../../engine/scripting/install-scripting.js';
+import { installReplication } from '../../replication/install-replication.js';
 
 export interface DataService extends Service {
   /** Null outside cluster mode. */
@@ -50,11 +52,11 @@ export function composeDataServer(dependencies: ServiceDependencies): DataServic
   server.commands.register([...dataCommands, ...serverCommands]);
   registerConfigDebugging(server);
   addServerSections(server);
-  new Scripting(server);
+  installScripting(server);
   const persistence = new Persistence(server);
   const migration = new Migration(server);
   let cluster: Cluster | null = null;
-  const replication = new Replication({
+  const replication = installReplication({
     server,
     persistence,
     onRoleChange: (role) => {
@@ -66,6 +68,7 @@ export function composeDataServer(dependencies: ServiceDependencies): DataServic
     },
   });
   const sessions = new Sessions(server, replication, persistence);
+  server.commands.registerUnlisted(sessionCommand(sessions));
   const migrationTarget = new MigrationTarget(server, replication, persistence);
   const managed = hasAdministeringMember(lines.users)
     ? new ManagedServer(server, replication, () => cluster)
@@ -124,9 +127,9 @@ export function composeDataServer(dependencies: ServiceDependencies): DataServic
   };
 }
 
-function statusOf({ role }: Replication): string {
-  if (role === null) return READY;
-  return role.link.isUp
+function statusOf({ asReplica }: Replication): string {
+  if (asReplica === null) return READY;
+  return asReplica.link.isUp
     ? `MASTER <-> REPLICA sync: Finished with success. ${READY} in read-write mode.`
     : `${READY} in read-only mode. Waiting for MASTER <-> REPLICA sync`;
 }

@@ -43,7 +43,6 @@ import {
 } from './session-records.js';
 import { ReplyValueReferences } from './reply-value-references.js';
 import { ReplyTagger } from './reply-tagger.js';
-import { sessionCommand } from './session-command.js';
 import { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
 import { applySharedMark, isSharedMark, SharedMarkWriter } from './shared-session-mark.js';
@@ -88,7 +87,6 @@ export class Sessions implements RecorderOwner {
     );
     this.messages = new MessageBacklogController(server, replication);
     server.propagation.owner = this.unit;
-    server.commands.registerUnlisted(sessionCommand(this));
     server.info.add(INFO_ORDER.sessions, this.infoSection());
     server.cronTasks.push(() => this.tick());
     server.clientCloseListeners.push((client) => this.detach(client));

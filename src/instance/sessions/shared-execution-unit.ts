@@ -5,15 +5,23 @@
  * then cost one MULTI, one mark and one EXEC.
  */
 import type { Propagation, UnitOwner } from '../../engine/server/dispatch/propagation.js';
-import type { SessionRecorder } from './session-recorder.js';
 import type { ReplyPosition } from './session-records.js';
 import type { Session } from './session.js';
 import type { SharedMarkWriter } from './shared-session-mark.js';
 
+/** A session that writes in the unit (session-recorder.ts). */
+export interface UnitWriter {
+  isParked: boolean;
+  /** Both return true if they have added a mark. */
+  completeUnit(): boolean;
+  addMark(): boolean;
+  onUnitEnded(): void;
+}
+
 export class SharedExecutionUnit implements UnitOwner {
   /** The session whose commands are being executed. */
-  running: SessionRecorder | null = null;
-  private readonly parked: SessionRecorder[] = [];
+  running: UnitWriter | null = null;
+  private readonly parked: UnitWriter[] = [];
 
   constructor(
     private readonly propagation: Propagation,
@@ -21,7 +29,7 @@ export class SharedExecutionUnit implements UnitOwner {
   ) {}
 
   /** Keeps the execution unit open after a client's input, so that further clients can share it. */
-  park(recorder: SessionRecorder): void {
+  park(recorder: UnitWriter): void {
     if (recorder.isParked) return;
     recorder.isParked = true;
     this.parked.push(recorder);

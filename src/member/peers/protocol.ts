@@ -169,21 +169,20 @@ export interface Pong {
   /** The server's replication offset; null while no server responds. */
   readonly offset: number | null;
   /** The generation of the member's volume. */
-  readonly generation?: number;
+  readonly generation: number;
 }
 
-export function formatPong({ nowMs, offset, generation = 0 }: Pong): string {
+export function formatPong({ nowMs, offset, generation }: Pong): string {
   return `+PONG ${Math.round(nowMs)} ${offset ?? '-'} ${generation}\r\n`;
 }
 
 export function parsePong(reply: Reply): Pong | null {
-  const match =
-    typeof reply === 'string' ? /^PONG (-?\d{1,16}) (\d{1,16}|-)(?: (\d{1,15}))?/.exec(reply) : null;
+  const match = typeof reply === 'string' ? /^PONG (-?\d{1,16}) (\d{1,16}|-) (\d{1,15})/.exec(reply) : null;
   return (
     match && {
       nowMs: Number(match[1]),
       offset: match[2] === '-' ? null : Number(match[2]),
-      generation: Number(match[3] ?? 0),
+      generation: Number(match[3]),
     }
   );
 }

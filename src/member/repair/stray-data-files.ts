@@ -7,7 +7,7 @@
  */
 import { dirname, join } from 'node:path';
 import type { Platform } from '../../base/platform/platform.js';
-import { BY_MEMBER_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
+import { BY_MEMBER_FIELD } from '../../instance/administration/member-protocol.js';
 import { DATASET_DIRECTIVE } from '../../instance/administration/managed-dataset-identity.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/backup-storage.js';
 import { textIn, type ServerFiles } from '../directory/server-files.js';

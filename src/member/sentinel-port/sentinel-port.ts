@@ -36,6 +36,7 @@ import { ExternalReplicas } from './external-replicas.js';
 import { MasterAddressQueries } from './master-address-queries.js';
 import { ReplicaRepointer } from './replica-repointer.js';
 import { SentinelModel, type MemberInstance, type Vote } from './sentinel-model.js';
+import { MEMBER_PROCESS_BYTES } from '../../instance/administration/member-protocol.js';
 
 const ID_LENGTH = 40;
 
@@ -94,6 +95,7 @@ export class SentinelPort {
     this.discoveryUsers = new DiscoveryUsers(context, server);
     server.portTable.install('administration', {
       isOpenToClients: context.settings.isOpenToClients === true,
+      reservedBytes: MEMBER_PROCESS_BYTES,
       intercept: (client, command, request) =>
         this.discoveryUsers.refusalFor(client, command) ??
         (group.isCutOff && !isInternalClient(client) ? cutOffRefusal(command) : null) ??

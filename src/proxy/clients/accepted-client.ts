@@ -4,7 +4,8 @@ import type { StalledCommand } from '../../failover/detection/stalled-command-fi
 import type { Connection, ConnectionHandler, Timer } from '../../base/platform/platform.js';
 import { MIN_CLIENT_TIMEOUT_MS } from '../../base/resp/client-timeout-detection.js';
 import { Kind } from '../commands/kinds.js';
-import { exceedsLimits, type ProxyContext } from '../context.js';
+import type { ProxyContext } from '../context.js';
+import { exceedsLimits } from '../resources.js';
 import { Output } from '../framing/output.js';
 import { REPLY_MISMATCH } from '../proxy-replies.js';
 import { InputThrottle, type InputOwner } from '../input-throttle.js';

@@ -9,7 +9,8 @@ import type { StalledCommand } from '../../failover/detection/stalled-command-fi
 import type { Connection } from '../../base/platform/platform.js';
 import { AcceptedClient } from '../clients/accepted-client.js';
 import { endsTransaction, Kind } from '../commands/kinds.js';
-import { exceedsLimits, type ProxyContext } from '../context.js';
+import type { ProxyContext } from '../context.js';
+import { exceedsLimits } from '../resources.js';
 import { ReplyType } from '../framing/reply-scanner.js';
 import { errorReply } from '../proxy-replies.js';
 import type { RoutingContext } from './commands/multi-step-command.js';

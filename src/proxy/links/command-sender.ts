@@ -22,8 +22,8 @@ import {
 } from '../proxy-replies.js';
 import type { MonitoredServer } from '../servers/monitored-server.js';
 import type { ProxySession } from '../sessions/proxy-session.js';
-import { blockedCommandOf, type BlockedCommand } from '../state/blocked-command.js';
-import type { ClientContext } from '../state/client-context.js';
+import type { BlockedCommand } from '../state/blocked-command.js';
+import { type ClientContext, blockedCommandOf } from '../state/client-context.js';
 import { idInHello } from '../state/state-recorder.js';
 import type { ReplyHandler } from './link-writer.js';
 import { mustGuard, rewritten } from './command-rewriting.js';

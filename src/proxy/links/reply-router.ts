@@ -10,7 +10,7 @@ import {
   refusalOf,
   UNBLOCKED_BY_CLIENT,
 } from '../commands/retryable-errors.js';
-import { exceedsLimits } from '../context.js';
+import { exceedsLimits } from '../resources.js';
 import { mayComeFromFence } from '../forwarding/fence-errors.js';
 import type { ReplyOutput } from '../framing/output.js';
 import { beginningOf, errorTextOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';

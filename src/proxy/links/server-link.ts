@@ -1,6 +1,7 @@
 /** One connection of a client to a server. It passes bytes and cuts them into replies, and decides nothing. */
 import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
-import { exceedsLimits, type ProxyContext } from '../context.js';
+import type { ProxyContext } from '../context.js';
+import { exceedsLimits } from '../resources.js';
 import { ByteQueue } from '../framing/byte-queue.js';
 import { Output, type ReplyOutput } from '../framing/output.js';
 import { ReplyScanner, ReplyType } from '../framing/reply-scanner.js';

@@ -29,8 +29,13 @@ import { StrandedCommands } from '../in-flight/stranded-commands.js';
 import { noMaster } from '../proxy-replies.js';
 import type { MonitoredServer } from '../servers/monitored-server.js';
 import { ProxySession } from '../sessions/proxy-session.js';
-import { startBlockingTimeout } from '../state/blocked-command.js';
-import { hasCommands, isListening, isOverLimit, type ClientContext } from '../state/client-context.js';
+import {
+  hasCommands,
+  isListening,
+  isOverLimit,
+  type ClientContext,
+  startBlockingTimeout,
+} from '../state/client-context.js';
 import { ReplyDrain } from './reply-drain.js';
 import { DisconnectCheck } from './disconnect-check.js';
 import { ActiveLink, type ActiveLinkOwner } from './active-link.js';

@@ -7,7 +7,7 @@ import type { ClientPlatform } from '../../client/connection.js';
 import { FailoverSubscriptions, masterInHint } from '../../client/failover-subscriptions.js';
 import type { SentinelLogins } from '../../client/sentinel-logins.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
-import type { ProxyContext } from '../context.js';
+import type { ProxyResources } from '../resources.js';
 
 const BEGUN = '+try-failover';
 const PROMOTED = '+promoted-slave';
@@ -34,7 +34,7 @@ export class FailoverNotices {
   private lastCandidate = '';
 
   constructor(
-    { settings }: ProxyContext,
+    { settings }: ProxyResources,
     platform: ClientPlatform,
     logins: SentinelLogins,
     private readonly listener: NoticeListener,

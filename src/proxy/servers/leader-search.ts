@@ -6,7 +6,7 @@ import { sameAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection, type ResponseCallback } from '../../client/connection.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
 import type { Timer } from '../../base/platform/platform.js';
-import type { ProxyContext } from '../context.js';
+import type { ProxyResources } from '../resources.js';
 
 /** The poll interval for a working leader, and that between two rounds without one. */
 const LEADER_POLL_MS = 500;
@@ -51,7 +51,7 @@ export class LeaderSearch {
    * @param lateForMs as in `MonitoredServer`
    */
   constructor(
-    private readonly context: ProxyContext,
+    private readonly context: ProxyResources,
     private readonly onLeader: (address: HostAndPort, requestedAtMs: number) => void,
     private readonly lateForMs: (address: HostAndPort) => number,
   ) {}

@@ -4,7 +4,7 @@
  */
 import type { Connection } from '../../base/platform/platform.js';
 import { encodeCommands } from '../../base/resp/command-writer.js';
-import type { ProxyContext } from '../context.js';
+import type { ProxyResources } from '../resources.js';
 
 /** The kernel probes a silent link after this time, and gives it up after twice as long. That also keeps it known to firewalls. */
 export const KEEP_ALIVE_SECONDS = 6;
@@ -20,7 +20,7 @@ export class LinkHandshake {
 
   /** @param onEnd gets the reason of a refusal, or null if frames begin */
   constructor(
-    private readonly context: ProxyContext,
+    private readonly context: ProxyResources,
     private readonly connection: Connection,
     private readonly command: readonly string[],
     private readonly onEnd: (refusal: string | null) => void,

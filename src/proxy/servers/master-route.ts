@@ -15,12 +15,11 @@ import { infoFields } from '../../client/info.js';
 import { MasterDiscovery } from '../../client/master-discovery.js';
 import { prefetchAddress } from '../../base/platform/dns-cache.js';
 import type { Timer } from '../../base/platform/platform.js';
-import type { ProxyContext } from '../context.js';
 import { FailoverNotices } from './failover-notices.js';
 import { LeaderSearch } from './leader-search.js';
 import type { RoleReport } from '../../client/role-report.js';
 import type { Route } from './route.js';
-import { MonitoredServer, type ServerWatcher } from './monitored-server.js';
+import { MonitoredServer, type ServerWatcher, type ServerContext } from './monitored-server.js';
 
 const DISCOVERY_RETRY_MS = 100;
 /** A stock sentinel needs up to two seconds from the start of a failover to the promotion. */
@@ -83,7 +82,7 @@ export class MasterRoute implements Route, ServerWatcher {
   private lastVerdict: ReturnType<Route['verdictOn']> = 'leave';
 
   constructor(
-    readonly context: ProxyContext,
+    readonly context: ServerContext,
     sentinelPlatform: ClientPlatform,
     private readonly pollIntervalMs: number,
     private readonly owner: MasterRouteOwner,

@@ -15,9 +15,10 @@ import { BytesSet } from '../../base/resp/bytes-map.js';
 import { ROUTE_COMMAND, ROUTE_PUSH } from '../../base/resp/migration-route.js';
 import { PROBE_PADDING } from '../../base/resp/well-known-names.js';
 import { cursorTagFrom } from '../commands/scan-cursors.js';
-import type { ProxyContext } from '../context.js';
 import { readRole, type RoleReport } from '../../client/role-report.js';
 import { ServerReplicationHistory } from './server-replication-history.js';
+import type { ProxyResources } from '../resources.js';
+import type { InputQueue } from '../input-throttle.js';
 
 const CONNECT_TIMEOUT_MS = 1000;
 /** After this time without a reply the connection is reopened, because TCP may need minutes to notice that a path works again. */
@@ -47,6 +48,17 @@ export interface ServerIncarnation {
   readonly role: RoleReport['role'];
   readonly cursorTag: number;
   readonly history: ServerReplicationHistory;
+}
+
+/** What the connections to the servers of one side of a migration share. */
+export interface ServerContext extends ProxyResources {
+  /** Shared links get a separate time budget for input in each turn, because one link carries the replies of many clients. */
+  readonly linkInputs: InputQueue;
+  /** By server address: when the server's member last reported that it is running a slow command. */
+  readonly busyAtMs: Map<string, number>;
+  readonly isSource: boolean;
+  /** The master of this side whose data the migration has copied to the other side; null if it has not. */
+  copiedMaster: MonitoredServer | null;
 }
 
 export interface ServerWatcher {
@@ -117,7 +129,7 @@ export class MonitoredServer {
   private readonly endedLinks = new Set<string>();
 
   constructor(
-    readonly context: ProxyContext,
+    readonly context: ServerContext,
     readonly address: HostAndPort,
     private readonly pollIntervalMs: number,
     private readonly watcher: ServerWatcher,

@@ -2,10 +2,9 @@
 import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
 import type { SharedLink } from '../../base/multiplexing/shared-link.js';
 import type { Subflow } from '../../base/multiplexing/subflow.js';
-import type { ProxyContext } from '../context.js';
 import { InputThrottle, type InputOwner } from '../input-throttle.js';
 import { LinkHandshake } from './link-handshake.js';
-import type { MonitoredServer } from './monitored-server.js';
+import type { MonitoredServer, ServerContext } from './monitored-server.js';
 
 /** An attempt to join that has not succeeded after this many ticks is abandoned, and another one may begin. */
 const ATTEMPT_TICKS = 5;
@@ -20,7 +19,7 @@ export class MultiplexedLinkSubflow implements ConnectionHandler, InputOwner {
 
   /** @param name the name of the shared link */
   constructor(
-    private readonly context: ProxyContext,
+    private readonly context: ServerContext,
     private readonly server: MonitoredServer,
     private readonly link: SharedLink,
     private readonly name: string,

@@ -3,11 +3,10 @@ import type { Connection, ConnectionHandler } from '../../base/platform/platform
 import { FRAME_VERSION } from '../../base/multiplexing/frames.js';
 import { SharedLink, type SharedLinkOwner } from '../../base/multiplexing/shared-link.js';
 import { SUBFLOW_COUNT } from '../../base/multiplexing/subflow.js';
-import type { ProxyContext } from '../context.js';
 import { InputThrottle, type InputOwner } from '../input-throttle.js';
 import { LinkHandshake } from './link-handshake.js';
 import { MultiplexedLinkSubflow } from './multiplexed-link-subflow.js';
-import type { MonitoredServer } from './monitored-server.js';
+import type { MonitoredServer, ServerContext } from './monitored-server.js';
 
 /** A link without clients is kept this long for the next one. */
 const IDLE_TICKS = 5;
@@ -63,7 +62,7 @@ export class MultiplexedLink implements ConnectionHandler, InputOwner, SharedLin
   };
 
   constructor(
-    private readonly context: ProxyContext,
+    private readonly context: ServerContext,
     private readonly server: MonitoredServer,
   ) {
     const { platform, memory } = context;

@@ -1,12 +1,17 @@
 /** The components of a client that outlive its links. They know nothing of links, and each link works on them. */
 import type { RefusalClassifier } from '../commands/retryable-errors.js';
-import { exceedsLimits, type ProxyContext } from '../context.js';
+import type { ProxyContext } from '../context.js';
+import { exceedsLimits } from '../resources.js';
 import type { AcknowledgedWrites } from '../in-flight/acknowledged-writes.js';
 import type { Route } from '../servers/route.js';
 import type { ClientReplies } from './client-replies.js';
 import type { CommandQueue } from './command-queue.js';
 import type { ConnectionState } from './connection-state.js';
 import type { TrackingPeer } from './client-tracking.js';
+import { isBlocking, Kind } from '../commands/kinds.js';
+import { followsPipelinedAdd, streamEndsIn } from '../commands/xread-special-ids.js';
+import { argumentsOf } from '../framing/command-scanner.js';
+import { BlockedCommand } from './blocked-command.js';
 
 /** The additions for one of a client's lanes to the shards of a cluster (cluster/lanes/shard-connection.ts). */
 export interface LaneHooks {
@@ -52,4 +57,28 @@ export function hasCommands(clientContext: ClientContext): boolean {
 /** Whether the client receives unsolicited messages from a server. */
 export function isListening({ state, peer }: ClientContext): boolean {
   return state.isSubscribed || state.isMonitor || peer.isInvolved;
+}
+
+/** The record of a blocking command outside a transaction. Its time begins with the first call. */
+export function blockedCommandOf(
+  { queue, state, lane }: ClientContext,
+  number: number,
+  nowMs: number,
+): BlockedCommand {
+  if (state.blocking?.number === number) return state.blocking;
+  const blocked = (state.blocking = new BlockedCommand(number, nowMs));
+  const args = queue.kindOf(number) === Kind.BlockingRead ? argumentsOf(queue.bytesOf(number)) : [];
+  if (streamEndsIn(args).length === 0) return blocked;
+  blocked.args = args;
+  // In a cluster the router has already resolved the stream ids.
+  blocked.needsStreamEnds = lane === null;
+  blocked.followsPipelinedAdd = followsPipelinedAdd(queue, number, args);
+  return blocked;
+}
+
+/** Called while a client has no usable link. The time of a blocking command also runs while it waits for a server. */
+export function startBlockingTimeout(clientContext: ClientContext): void {
+  const { queue, state, context } = clientContext;
+  if (!queue.isEmpty && state.transaction === null && isBlocking(queue.kindOf(queue.head)))
+    blockedCommandOf(clientContext, queue.head, context.platform.clock.monotonicMs());
 }

@@ -2,7 +2,6 @@
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { withTaggedCursor } from '../commands/scan-cursors.js';
 import { isQueued, Kind } from '../commands/kinds.js';
-import type { ProxyContext } from '../context.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 import { ArrayElementPrefixes } from '../framing/array-element-prefixes.js';
 import { beginningOf, elementsOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';
@@ -10,6 +9,7 @@ import type { CommandQueue } from './command-queue.js';
 import type { ConnectionState } from './connection-state.js';
 import type { TrackingPeer } from './client-tracking.js';
 import { Transaction } from './transaction.js';
+import type { ProxyResources } from '../resources.js';
 
 /** The error of a script that the server has compiled and run. */
 const SCRIPT_FAILED = / script: [0-9a-f]{40}/;
@@ -21,7 +21,7 @@ export type StreamedExec = Pick<ArrayElementPrefixes, 'add'>;
 
 export class StateRecorder {
   constructor(
-    private readonly context: ProxyContext,
+    private readonly context: ProxyResources,
     private readonly queue: CommandQueue,
     private readonly state: ConnectionState,
     private readonly peer: TrackingPeer,

@@ -1,7 +1,7 @@
 /** A transaction between MULTI and EXEC. Its commands are kept, so that they can be queued again at another server. */
 import { releaseAll, type SharedBuffer } from '../../base/resp/shared-buffer.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
-import { exceedsLimits, type ProxyContext } from '../context.js';
+import { exceedsLimits, type ProxyResources } from '../resources.js';
 import { pooledCopy } from '../framing/buffer-pool.js';
 
 /** The estimated memory overhead of one queued command. */
@@ -28,7 +28,7 @@ export class Transaction {
 
   /** @param firstNumber the command number of the transaction's MULTI */
   constructor(
-    private readonly context: ProxyContext,
+    private readonly context: ProxyResources,
     readonly firstNumber: number,
   ) {}
 

@@ -65,7 +65,7 @@ function promoteWithLoss(replication: Replication, client: Client): void {
       `'${server.clients.describe(client)}')`,
   );
   replication.group.acceptLoss();
-  if (replication.role === null) replication.group.onPromoted();
+  if (replication.isMaster) replication.group.onPromoted();
   else replication.promote();
   reply.ok();
 }
@@ -100,7 +100,7 @@ function parseFailover(client: Client, args: readonly string[]): FailoverOptions
 
 function failoverError(replication: Replication, options: FailoverOptions): string | null {
   if (replication.failover.isActive) return 'FAILOVER already in progress.';
-  if (replication.role !== null) return 'FAILOVER is not valid when server is a replica.';
+  if (!replication.isMaster) return 'FAILOVER is not valid when server is a replica.';
   if (replication.replicas.count === 0) return 'FAILOVER requires connected replicas.';
   if (options.force && (options.timeoutMs === 0 || options.target === null)) {
     return 'FAILOVER with force option requires both a timeout and target HOST and IP.';

@@ -64,9 +64,9 @@ function doReplicaOf(replication: Replication, client: Client, args: string[]): 
   if (client.kind === 'replica') return reply.error('ERR Command is not valid when client is a replica.');
   const port = integerInRange(client, portText, 0, PORT_MAX, 'ERR Invalid master port');
   if (Number.isNaN(port)) return;
-  const link = replication.role?.link;
+  const link = replication.asReplica?.link;
   if (link !== undefined && toLowerAscii(link.host) === toLowerAscii(host) && link.port === port) {
-    if (replication.role?.synchronizeAgain() === true) return reply.ok();
+    if (replication.asReplica?.synchronizeAgain() === true) return reply.ok();
     server.log.notice(
       'REPLICAOF would result into synchronization with the master we are already connected with. ' +
         'No operation performed.',
@@ -84,7 +84,7 @@ function doReplicaOf(replication: Replication, client: Client, args: string[]): 
 /** REPLICAOF NO ONE. In a durable group the reply comes after the election, except in a transaction, which cannot block. */
 function becomeMaster(replication: Replication, client: Client): void {
   const { reply, server } = client;
-  if (replication.role === null) {
+  if (replication.isMaster) {
     reply.ok();
     return;
   }
@@ -117,16 +117,16 @@ function becomeMaster(replication: Replication, client: Client): void {
 
 function doRole(replication: Replication, client: Client): void {
   const { reply } = client;
-  const { role } = replication;
+  const { asReplica } = replication;
   // A replica has no link while it loads its files.
-  const master = role?.link ?? client.server.config.values.replicaof;
+  const master = asReplica?.link ?? client.server.config.values.replicaof;
   if (master !== null) {
     reply.arrayHeader(5);
     reply.bulk('slave');
     reply.bulk(master.host);
     reply.integer(master.port);
-    reply.bulk(role?.link.stateName ?? 'connect');
-    reply.integer(role?.link.applier?.appliedOffset ?? -1);
+    reply.bulk(asReplica?.link.stateName ?? 'connect');
+    reply.integer(asReplica?.link.applier?.appliedOffset ?? -1);
     return;
   }
   const online = [...replication.replicas.all()].filter((session) => session.isOnline);

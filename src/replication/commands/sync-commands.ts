@@ -97,7 +97,7 @@ function handleOptions(replication: Replication, client: Client, request: Reques
     if (option === 'getack') {
       // A member of a durable group acknowledges at the end of the turn.
       if (replication.acknowledged.group.isEnabled) replication.turnEnd.onAckRequest();
-      else replication.role?.acknowledge();
+      else replication.asReplica?.acknowledge();
       return;
     }
     if (option === 'group-member') {
@@ -309,7 +309,7 @@ function doPsync(replication: Replication, client: Client, args: string[]): void
   const [, replid, offsetText, extra] = args;
   if (extra !== undefined && isWord(extra, 'failover')) {
     server.log.notice(`Failover request received for replid ${replid}.`);
-    if (replication.role === null) return reply.error("ERR PSYNC FAILOVER can't be sent to a master.");
+    if (replication.isMaster) return reply.error("ERR PSYNC FAILOVER can't be sent to a master.");
     // Behind a sidecar the address of a replica may lead to this server itself, which then gets its own request.
     if (replication.failover.isActive)
       return reply.error("ERR PSYNC FAILOVER can't be sent to a server that is failing over.");

@@ -47,7 +47,7 @@ export function waitCommands(replication: Replication): CommandSpec[] {
 }
 
 function doWait(replication: Replication, client: Client, args: string[]): void {
-  if (replication.role !== null) return client.reply.error(WAIT_ON_REPLICA);
+  if (!replication.isMaster) return client.reply.error(WAIT_ON_REPLICA);
   const replicas = integerArgument(client, args[1]);
   if (Number.isNaN(replicas)) return;
   const timeoutMs = timeoutMsArgument(client, args[2]);
@@ -69,7 +69,7 @@ function doWaitAof(replication: Replication, client: Client, args: string[]): vo
   if (Number.isNaN(replicas)) return;
   const timeoutMs = timeoutMsArgument(client, args[3]);
   if (Number.isNaN(timeoutMs)) return;
-  if (replication.role !== null) {
+  if (!replication.isMaster) {
     reply.error(WAITAOF_ON_REPLICA);
   } else if (local > 0 && !server.config.values.appendonly) {
     reply.error(WAITAOF_WITHOUT_AOF);

@@ -15,7 +15,6 @@ import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
 import { bestAddress } from '../../failover/durable/addresses.js';
 import { formatAddress } from '../../failover/durable/membership-record.js';
-import type { Replication } from '../replication.js';
 import { ConsistencyCheck, type RoundStarter } from './consistency-check.js';
 import { LastCheckResult } from './last-check-result.js';
 import { Participant, RemoteParticipant } from './participant.js';
@@ -31,12 +30,27 @@ import {
   type Participation,
   type VerifyRecord,
 } from './protocol.js';
+import type { History } from '../stream/history.js';
+import type { Replicas } from '../master/replicas.js';
+import type { DurableGroup } from '../group/durable-group.js';
+import type { ReplicaRole } from '../replica/replica-role.js';
+import type { DatasetEvent } from '../role/server-role.js';
 
 const STEP_MS = 100;
 /** How often a server tests whether a consistency check is due. A new group has its first check after this time. */
 const SCHEDULE_MS = 600_000;
 /** A check that has not passed is repeated after this time at the latest. */
 const REPEAT_MS = 3_600_000;
+
+export interface CheckedReplication {
+  readonly history: History;
+  readonly replicas: Replicas;
+  readonly group: DurableGroup;
+  readonly asReplica: ReplicaRole | null;
+  readonly processedOffset: number;
+  readonly mayAppend: boolean;
+  readonly datasetListeners: ((event: DatasetEvent) => void)[];
+}
 
 export class Consistency {
   readonly lastResult: LastCheckResult;
@@ -50,7 +64,7 @@ export class Consistency {
 
   constructor(
     private readonly server: Server,
-    private readonly replication: Replication,
+    private readonly replication: CheckedReplication,
     private readonly snapshots: Snapshots,
   ) {
     this.lastResult = new LastCheckResult(server, () => replication.group.record?.group ?? '');
@@ -107,11 +121,11 @@ export class Consistency {
 
   /** REPLCONF FINGERPRINT */
   participation(roundId: string): Participation {
-    const { role, group, processedOffset: offset } = this.replication;
+    const { asReplica, group, processedOffset: offset } = this.replication;
     const common = { version: FINGERPRINT_VERSION, memberId: group.memberId, offset };
     const walk = this.round?.id === roundId ? this.round.walk : null;
     if (walk === null || walk.state === 'aborted') {
-      const isLinked = role?.link.isUp ?? this.isLeading;
+      const isLinked = asReplica?.link.isUp ?? this.isLeading;
       const state = !isLinked ? 'unlinked' : this.snapshots.isRunning ? 'saving' : 'ready';
       return { state, hashedKeys: 0, totalKeys: this.server.keyspace.size, ...common };
     }
@@ -243,12 +257,12 @@ export class Consistency {
    * keeps its data and its position in elections.
    */
   private resynchronize(): boolean {
-    const { role, history, replicas } = this.replication;
-    if (role?.link.isUp !== true) return false;
+    const { asReplica, history, replicas } = this.replication;
+    if (asReplica?.link.isUp !== true) return false;
     this.server.log.warning('An operator has requested a full resynchronization.');
     history.changeId();
     replicas.disconnectAll();
-    role.link.reconnect();
+    asReplica.link.reconnect();
     return true;
   }
 

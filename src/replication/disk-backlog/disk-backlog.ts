@@ -8,13 +8,14 @@ import type { Span } from '../../engine/persistence/aof/backlog-index.js';
 import { incrementName, type AofFile } from '../../engine/persistence/aof/manifest.js';
 import type { Server } from '../../engine/server/server.js';
 import type { Backlog, StreamCursor } from '../stream/backlog.js';
-import type { DurableGroup } from '../group/durable-group.js';
 import type { History } from '../stream/history.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { Replicas } from '../master/replicas.js';
 import { DisconnectedReplicas } from './disconnected-replicas.js';
 import { DiskCursor, type DiskCursorContext } from './disk-cursor.js';
 import { ReplicationStreamRecorder } from './replication-stream-recorder.js';
+import type { GroupState } from '../group/group-status.js';
+import type { GroupRecord } from '../../failover/durable/membership-record.js';
 
 /** A member that has failed is recorded as out of sync (`away`) well within this time. */
 const FAILURE_DETECTION_SECONDS = Math.ceil((2 * (REPLICA_SILENCE_MS + SHORT_ABSENCE_MS)) / 1000);
@@ -29,6 +30,12 @@ const EARLIER_REPLICAS = '';
 interface StreamReader extends Pick<DiskCursorContext, 'examine' | 'onReadable'> {
   /** Called if reading fails. The reader then closes the cursor. */
   readonly onFailed: (reason: string) => void;
+}
+
+export interface BacklogGroup {
+  readonly isEnabled: boolean;
+  readonly stateName: GroupState;
+  readonly record: GroupRecord | null;
 }
 
 export class DiskBacklog {
@@ -51,7 +58,7 @@ export class DiskBacklog {
     private readonly aof: Aof,
     private readonly history: History,
     private readonly replicas: Replicas,
-    private readonly group: () => DurableGroup,
+    private readonly group: () => BacklogGroup,
   ) {
     const { config } = server;
     this.recorder = new ReplicationStreamRecorder(history, server.knobs);

@@ -1,5 +1,5 @@
 /** Reports what this server's AOF would preserve across a restart (failover/durable/durability-claim.ts). */
-import type { LogFacts } from '../../failover/durable/state-machine-types.js';
+import type { LogFacts } from '../../failover/durable/server-facts.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { FileIdentity } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';

@@ -2,7 +2,7 @@
  * Records in the group file, during a shutdown, the position at which the server has stopped. This shutdown participant must finish after
  * those that save the data.
  */
-import type { ServerFacts } from '../../failover/durable/state-machine-types.js';
+import type { ServerFacts } from '../../failover/durable/server-facts.js';
 import type { VoterState } from '../../failover/durable/voter-state.js';
 import type { Server } from '../../engine/server/server.js';
 import type { ShutdownParticipant } from '../../engine/server/shutdown.js';

@@ -29,12 +29,8 @@ import {
 } from '../../failover/durable/membership-record.js';
 import { storedTerm, type HistoryPosition } from '../../failover/durable/history-position.js';
 import type { QuorumRequirement } from '../../failover/durable/quorum.js';
-import type {
-  CampaignCause,
-  LoadedDataset,
-  LogFacts,
-  ServerFacts,
-} from '../../failover/durable/state-machine-types.js';
+import type { CampaignCause } from '../../failover/durable/state-machine-types.js';
+import type { LoadedDataset, LogFacts, ServerFacts } from '../../failover/durable/server-facts.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import { REPLICA_SILENCE_MS } from '../../failover/durable/timeouts.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';

@@ -11,12 +11,8 @@ import {
 } from '../../failover/durable/membership-record.js';
 import { storedTerm } from '../../failover/durable/history-position.js';
 import { policiesOf } from '../../failover/durable/policies/index.js';
-import type {
-  CampaignCause,
-  GroupAction,
-  GroupEvent,
-  ServerFacts,
-} from '../../failover/durable/state-machine-types.js';
+import type { CampaignCause, GroupAction, GroupEvent } from '../../failover/durable/state-machine-types.js';
+import type { ServerFacts } from '../../failover/durable/server-facts.js';
 import type { Term } from '../../failover/durable/term.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { Timer } from '../../base/platform/platform.js';

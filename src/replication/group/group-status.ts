@@ -12,7 +12,7 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from '../../failover/durable/membership-record.js';
-import type { ServerFacts } from '../../failover/durable/state-machine-types.js';
+import type { ServerFacts } from '../../failover/durable/server-facts.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/unavailability-reason.js';
 

@@ -1,7 +1,7 @@
 /** Reads from this server the facts that the state machine of its durable group decides by. */
 import { replicationPort } from '../../base/config/client-port.js';
 import { announcedReplicationPort } from '../announced-port.js';
-import type { ReplicaLink, ServerFacts } from '../../failover/durable/state-machine-types.js';
+import type { ReplicaLink, ServerFacts } from '../../failover/durable/server-facts.js';
 import type { Server } from '../../engine/server/server.js';
 import type { History } from '../stream/history.js';
 import type { ReplicaSession } from '../master/replica-session.js';

@@ -1,12 +1,9 @@
 /** The master's side of a rewind: its reply to REPLCONF HISTORY (failover/durable/rewind-points.ts). */
-import { RewindPoints } from '../../failover/durable/rewind-points.js';
+import { RewindPoints, NOT_LEADING } from '../../failover/durable/rewind-points.js';
 import { RESPONSE_TIMEOUT_MS, STALL_MS } from '../../failover/durable/timeouts.js';
 import { LOADING } from '../../engine/persistence/loading.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Replication } from '../replication.js';
-
-/** The reply of a running server that does not lead. */
-export const NOT_LEADING = 'NOTLEADING';
 
 export function offerHistory(
   { group, history, acknowledged, aof }: Replication,

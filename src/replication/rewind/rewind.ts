@@ -7,17 +7,30 @@
  * without their writes.
  */
 import { RewindPoints, type PositionMark } from '../../failover/durable/rewind-points.js';
-import type { LoadedDataset } from '../../failover/durable/state-machine-types.js';
+import type { LoadedDataset } from '../../failover/durable/server-facts.js';
 import type { LoadedAof } from '../../engine/persistence/aof/aof-loader.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
-import type { DurableGroup } from '../group/durable-group.js';
 import { discardDataset, type SnapshotLoadContext } from '../replica/dataset-replacement.js';
 import type { HistoryQuery } from '../replica/handshake.js';
 import { StartupRewind } from './startup-rewind.js';
 import { describeTruncation, planRewind, type Truncation, type RewindPlan } from './rewind-plan.js';
+import type { MemberId, Term } from '../../failover/durable/term.js';
+import type { GroupRecord } from '../../failover/durable/membership-record.js';
+import type { HistoryPosition } from '../../failover/durable/history-position.js';
+
+/** This server as a member of its durable group. */
+export interface RewindingMember {
+  readonly memberId: MemberId;
+  readonly record: GroupRecord | null;
+  readonly promised: Term;
+  readonly history: HistoryPosition;
+  readonly hasDiskProblem: boolean;
+  readonly hasSavedClaim: boolean;
+  onReloaded(dataset: LoadedDataset | null, isIntact: boolean): void;
+}
 
 export interface RewindContext extends SnapshotLoadContext {
-  readonly group: () => DurableGroup;
+  readonly group: () => RewindingMember;
   /** The dataset stays, and is about to get another position. */
   readonly leavePosition: () => void;
   /**

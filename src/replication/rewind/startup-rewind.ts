@@ -3,7 +3,7 @@
  * leaves an AOF unloaded that a snapshot will replace. Without a response, and with any doubt about its files, it loads them as they are.
  */
 import { allMembers, formatAddress, type MemberAddress } from '../../failover/durable/membership-record.js';
-import { RewindPoints } from '../../failover/durable/rewind-points.js';
+import { RewindPoints, NOT_LEADING } from '../../failover/durable/rewind-points.js';
 import { claimAfterTruncation } from '../../failover/durable/durability-claim.js';
 import type { PersistentState } from '../../failover/durable/persistent-state.js';
 import { QUICK_POLL_MS, SKEW_MS, STALL_MS } from '../../failover/durable/timeouts.js';
@@ -16,7 +16,6 @@ import type { Server } from '../../engine/server/server.js';
 import { GroupStateFile, GroupFileError } from '../group/group-state-file.js';
 import { relationOfSource } from '../data-loss-guard/durable-replica-guard.js';
 import { openPeerLink } from '../peer-link.js';
-import { NOT_LEADING } from './master-history-reply.js';
 import { describeTruncation, planRewind, type Truncation } from './rewind-plan.js';
 
 /**

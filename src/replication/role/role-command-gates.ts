@@ -7,7 +7,6 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import { GateRank, type Gate } from '../../engine/server/dispatch/command-gates.js';
 import type { Server } from '../../engine/server/server.js';
-import type { ReplicaRole } from '../replica/replica-role.js';
 import type { Replicas } from '../master/replicas.js';
 
 export const READONLY = "READONLY You can't write against a read only replica.";
@@ -47,11 +46,11 @@ export function readOnlyGate(config: ServerConfig): Gate {
 }
 
 /** `replica-serve-stale-data no`, while the link is down. */
-export function staleGate(config: ServerConfig, role: ReplicaRole): Gate {
+export function staleGate(config: ServerConfig, isLinkUp: () => boolean): Gate {
   return {
     rank: GateRank.StaleReplica,
     refusal: (client, command) => {
-      if (config.values['replica-serve-stale-data'] || role.link.isUp) return null;
+      if (config.values['replica-serve-stale-data'] || isLinkUp()) return null;
       const queued = command.name === 'exec' ? client.transaction : null;
       return command.allowedWhenStale && queued?.allowedWhenStale !== false ? null : MASTERDOWN;
     },

@@ -90,7 +90,7 @@ export class RoleDependentBehavior {
       return [
         redirectGate(server),
         this.misdirectedClients.around(readOnlyGate(server.config)),
-        staleGate(server.config, replicaRole),
+        staleGate(server.config, () => replicaRole.link.isUp),
       ];
     const needsReplicas = values['min-replicas-to-write'] > 0 && values['min-replicas-max-lag'] > 0;
     return needsReplicas ? [enoughReplicasGate(server, this.replicas)] : [];

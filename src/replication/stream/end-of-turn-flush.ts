@@ -5,7 +5,33 @@
  * Each method flags one kind of work, which is then done once per turn.
  */
 import type { Server } from '../../engine/server/server.js';
-import type { Replication } from '../replication.js';
+import type { History } from './history.js';
+import type { Replicas } from '../master/replicas.js';
+import type { ReplicationBatcher } from '../master/replication-batcher.js';
+import type { FullSync } from '../master/full-sync.js';
+import type { AckWaiters } from '../master/ack-waiters.js';
+import type { CoordinatedFailover } from '../switchover/coordinated-failover.js';
+import type { GroupSwitchover } from '../switchover/group-switchover.js';
+import type { DurableGroup } from '../group/durable-group.js';
+import type { WriteQuorumWait } from '../group/write-quorum-wait.js';
+import type { Backpressure } from '../group/backpressure.js';
+import type { DataLossGuard } from '../data-loss-guard/data-loss-guard.js';
+import type { ReplicaRole } from '../replica/replica-role.js';
+
+export interface FlushedComponents {
+  readonly history: History;
+  readonly replicas: Replicas;
+  readonly batches: ReplicationBatcher;
+  readonly fullSync: FullSync;
+  readonly waiters: AckWaiters;
+  readonly failover: CoordinatedFailover;
+  readonly groupSwitchover: GroupSwitchover;
+  readonly group: DurableGroup;
+  readonly acknowledged: WriteQuorumWait;
+  readonly backpressure: Backpressure;
+  readonly guard: DataLossGuard;
+  readonly asReplica: ReplicaRole | null;
+}
 
 export class EndOfTurnFlush {
   private hasNewStreamBytes = false;
@@ -16,7 +42,7 @@ export class EndOfTurnFlush {
 
   constructor(
     private readonly server: Server,
-    private readonly replication: Replication,
+    private readonly replication: FlushedComponents,
   ) {}
 
   readonly onStreamAppended = (): void => {
@@ -53,7 +79,7 @@ export class EndOfTurnFlush {
   /** {@link BeforeRepliesRank.ReplicationStream} */
   readonly writeStream = (): void => {
     const { server, replication } = this;
-    const { replicas, history, acknowledged, role } = replication;
+    const { replicas, history, acknowledged, asReplica } = replication;
     // A snapshot must not contain half of a script.
     if (this.needsSnapshotCheck && !server.suspension.isActive) {
       this.needsSnapshotCheck = false;
@@ -74,9 +100,9 @@ export class EndOfTurnFlush {
       replication.batches.feed(acknowledged.lateReplyMs);
     }
     // A replica of a durable group acknowledges now, because its master's clients wait for that.
-    if (role === null || !acknowledged.group.isEnabled) return;
+    if (asReplica === null || !acknowledged.group.isEnabled) return;
     replication.group.onApplied(history.offset);
-    role.acknowledgeProgress(server.heldReplies.awaitsAof && !this.isAckRequested);
+    asReplica.acknowledgeProgress(server.heldReplies.awaitsAof && !this.isAckRequested);
     this.isAckRequested = false;
   };
 

@@ -4,7 +4,6 @@
  */
 import { expect } from 'vitest';
 import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
-import { Scripting } from '../../../src/engine/scripting/scripting.js';
 import { DATASET_REQUEST, datasetOf } from '../../support/dataset.js';
 import { oracleProgram, type Oracle } from '../../support/oracles.js';
 import { parseReply, type TestReply } from '../../support/resp.js';
@@ -13,6 +12,7 @@ import { TestServer, type TestClient } from '../../support/test-server.js';
 import { isDeliberate } from '../differences.js';
 import type { RandomCommand } from './arguments.js';
 import { ruleFor } from './rules.js';
+import { installScripting } from '../../../src/engine/scripting/install-scripting.js';
 
 export class ComparedServers {
   /** The number of commands whose replies were compared. */
@@ -27,7 +27,7 @@ export class ComparedServers {
   ) {
     const world = new VirtualWorld({ seed: 1, startMs: Date.now() });
     this.ourServer = new TestServer({ 'enable-debug-command': 'yes' }, { world });
-    new Scripting(this.ourServer.server);
+    installScripting(this.ourServer.server);
     this.ours = this.ourServer.connect();
   }
 

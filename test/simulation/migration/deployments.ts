@@ -153,7 +153,7 @@ export class Deployments {
     const [replica] = pair.filter((name) => !this.masters(side).includes(name));
     if (master === undefined || replica === undefined) return null;
     const offsetOf = (name: string): number => this.world.service(name).replication.history.offset;
-    const isUp = this.world.service(replica).replication.role?.link.isUp === true;
+    const isUp = this.world.service(replica).replication.asReplica?.link.isUp === true;
     return isUp && offsetOf(master) === offsetOf(replica) ? [master, replica] : null;
   }
 

@@ -21,7 +21,7 @@ import {
   requirementsOf,
   type Confirmations,
 } from '../../../src/failover/durable/quorum.js';
-import type { LogFacts, ServerFacts } from '../../../src/failover/durable/state-machine-types.js';
+import type { LogFacts, ServerFacts } from '../../../src/failover/durable/server-facts.js';
 import { decideElection } from '../../../src/failover/durable/election-rule.js';
 import { SHORT_ABSENCE_MS } from '../../../src/failover/durable/timeouts.js';
 import { newWitness, witnessAfter, witnessStatus } from '../../../src/failover/durable/witness.js';

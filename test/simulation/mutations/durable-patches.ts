@@ -1,7 +1,7 @@
 /** Patches of durable groups that the mutations of several subjects use. */
 import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
-import type { ServerFacts } from '../../../src/failover/durable/state-machine-types.js';
+import type { ServerFacts } from '../../../src/failover/durable/server-facts.js';
 import { patch, type Patch } from './patch.js';
 
 type Description = ReturnType<VoterState['describe']>;

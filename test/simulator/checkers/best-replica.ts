@@ -72,8 +72,8 @@ function followSuccessions(scene: Scene): ReadonlySet<string> {
   /** By server: the host that it followed at its last turn; null: it was a master. */
   const followed = new Map<string, string | null>();
   const formerMasters = new Set<string>();
-  scene.on('turn', ({ name }, { replication: { role } }) => {
-    const host = role?.link.host ?? null;
+  scene.on('turn', ({ name }, { replication: { asReplica } }) => {
+    const host = asReplica?.link.host ?? null;
     if (followed.get(name) === host) return;
     followed.set(name, host);
     if (host === null) formerMasters.add(name);
@@ -88,10 +88,10 @@ function followSuccessions(scene: Scene): ReadonlySet<string> {
 /** By name and by address of a server, also a former address: the initial master whose data the server has. */
 function followOrigins(scene: Scene): ReadonlyMap<string, string> {
   const origins = new Map<string, string>();
-  scene.on('turn', ({ name, address }, { replication: { role } }) => {
-    if (role === null && !origins.has(name)) origins.set(name, name);
-    if (role?.link.isUp === true)
-      origins.set(name, origins.get(role.link.host) ?? scene.world.nameOf(role.link.host));
+  scene.on('turn', ({ name, address }, { replication: { asReplica } }) => {
+    if (asReplica === null && !origins.has(name)) origins.set(name, name);
+    if (asReplica?.link.isUp === true)
+      origins.set(name, origins.get(asReplica.link.host) ?? scene.world.nameOf(asReplica.link.host));
     const origin = origins.get(name);
     if (origin !== undefined) origins.set(address, origin);
   });

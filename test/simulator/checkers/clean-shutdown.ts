@@ -31,7 +31,7 @@ export function checkCleanShutdown(scene: Scene): void {
     if (dataService === null) return;
     const report = (options: ShutdownOptions): void => {
       const { save, appendonly } = dataService.server.config.values;
-      const wasSynchronizing = dataService.replication.role?.link.isUp === false;
+      const wasSynchronizing = dataService.replication.asReplica?.link.isUp === false;
       shutdownRequests.set(name, {
         ...options,
         wasSynchronizing,
@@ -43,7 +43,7 @@ export function checkCleanShutdown(scene: Scene): void {
   });
   scene.on('turn', ({ name }, { replication }) => {
     const shutdownRequest = shutdownRequests.get(name);
-    if (shutdownRequest !== undefined && replication.role?.link.isUp === false)
+    if (shutdownRequest !== undefined && replication.asReplica?.link.isUp === false)
       shutdownRequest.wasSynchronizing = true;
   });
   scene.on('ending', ({ name, dataService }, how) => {

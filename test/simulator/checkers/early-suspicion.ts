@@ -14,8 +14,8 @@ export function checkEarlySuspicion(scene: Scene): void {
   let hasFirewall = false;
   scene.on('ending', ({ name, address }) => ended.add(name).add(address));
   scene.on('fault', ({ kind }) => (hasFirewall ||= kind === 'firewall'));
-  scene.on('turn', (_member, { replication: { role } }) => {
-    if (hasFirewall && role !== null && !role.link.isUp) lostByReplica.add(role.link.host);
+  scene.on('turn', (_member, { replication: { asReplica } }) => {
+    if (hasFirewall && asReplica !== null && !asReplica.link.isUp) lostByReplica.add(asReplica.link.host);
   });
   scene.on('failover-event', (member, event) => {
     if (event.kind !== 'found-dead' || ended.has(event.master.host)) return;

@@ -37,7 +37,7 @@ function isStrandedAndAhead(scene: Scene, master: MonitoredMaster): boolean {
   const serviceAt = (host: string) =>
     scene.dataServers.find(({ member }) => member.name === scene.world.nameOf(host))?.service;
   const own = serviceAt(master.address.host);
-  const followed = own?.replication.role?.link.host;
+  const followed = own?.replication.asReplica?.link.host;
   if (own === undefined || followed === undefined || serviceAt(followed) !== undefined) return false;
   if (master.reportedRole !== 'replica' || own.server.config.values['replica-priority'] === 0) return false;
   const replicas = [...master.replicas.values()];

@@ -142,7 +142,7 @@ class Removals {
     const isFlush = (fault: Fault): boolean => fault.kind === 'command' && fault.args[0] === 'FLUSHALL';
     if (server.dispatcher.isExecuting && scene.plan.faults.some(isFlush))
       for (const write of writes) this.ordered.set(write, 'FLUSHALL');
-    const masterName = scene.world.nameOf(replication.role?.link.host ?? '');
+    const masterName = scene.world.nameOf(replication.asReplica?.link.host ?? '');
     const text = `${member.name} dropped them for the data of ${masterName} ${this.now}`;
     const isLeavingShard = (cluster?.view.datasetShardId ?? null) !== null;
     const isReassigned = scene.plan.faults.some(

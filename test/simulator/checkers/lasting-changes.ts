@@ -43,7 +43,7 @@ export function checkLastingChanges(scene: Scene): void {
     history.changes.push(change);
   });
   scene.on('turn', (_member, service) => {
-    if (service.replication.role !== null) masterSinceMs.delete(service);
+    if (!service.replication.isMaster) masterSinceMs.delete(service);
     else if (!masterSinceMs.has(service)) masterSinceMs.set(service, scene.nowMs);
   });
   scene.on('acknowledged', (write) => {

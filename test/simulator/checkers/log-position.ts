@@ -31,10 +31,11 @@ export function checkLogPosition(scene: Scene): void {
   scene.on('turn', ({ name }, service) => {
     if (!resuming.has(name)) return;
     const { server, replication } = service;
-    const { role, history } = replication;
+    const { asReplica, history } = replication;
     // The dataset does not come from the log any more: a master has written, or a replica loads a snapshot.
-    if (role === null ? history.unchangedPosition === null : role.progress !== null) resuming.delete(name);
-    if (role?.link.isUp !== true || !resuming.has(name)) return;
+    if (asReplica === null ? history.unchangedPosition === null : asReplica.progress !== null)
+      resuming.delete(name);
+    if (asReplica?.link.isUp !== true || !resuming.has(name)) return;
     const { address, port } = masterOf(service);
     const master = scene.dataServers.find(({ member }) => member.address === address && member.port === port);
     if (master === undefined || !master.service.server.propagation.isEmpty) return;
@@ -59,6 +60,6 @@ function loadedPosition({ server, replication }: DataService): Position | null {
 }
 
 function masterOf({ replication }: DataService): { readonly address: string; readonly port: number } {
-  const link = replication.role?.link;
+  const link = replication.asReplica?.link;
   return { address: link?.host ?? '', port: link?.port ?? 0 };
 }

@@ -24,7 +24,7 @@ export function checkLostReplica(scene: Scene): void {
     });
   });
   scene.on('turn', ({ name }, { replication }) => {
-    if (replication.role !== null || !lost.delete(name)) return;
+    if (!replication.isMaster || !lost.delete(name)) return;
     scene.violate('lost-replica', `${name} is promoted although it has lost its dataset`);
   });
 }

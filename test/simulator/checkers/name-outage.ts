@@ -30,17 +30,17 @@ export function checkNameOutage(scene: Scene): void {
   });
   /** By replica: when it was last seen as a master, with a connection to its master, or waiting for a snapshot. */
   const connectedMs = new Map<string, number>();
-  scene.on('turn', ({ name }, { replication: { role } }) => {
-    if (role === null || role.link.isUp) connectedMs.set(name, scene.nowMs);
-    if (role === null || role.link.isUp || isDisturbed || lastFaultMs === null) return;
-    const master = scene.world.nameOf(role.link.host);
+  scene.on('turn', ({ name }, { replication: { asReplica } }) => {
+    if (asReplica === null || asReplica.link.isUp) connectedMs.set(name, scene.nowMs);
+    if (asReplica === null || asReplica.link.isUp || isDisturbed || lastFaultMs === null) return;
+    const master = scene.world.nameOf(asReplica.link.host);
     const { replication } = scene.world.service(master);
     const { address } = scene.world.member(name);
     const isServed = [...replication.replicas.all()].some(
       (session) => session.client.connection?.remoteAddress === address,
     );
     // A replica serves no replicas while its own link is down.
-    if (isServed || replication.role?.link.isUp === false) connectedMs.set(name, scene.nowMs);
+    if (isServed || replication.asReplica?.link.isUp === false) connectedMs.set(name, scene.nowMs);
     if (scene.nowMs - Math.max(lastFaultMs, connectedMs.get(name) ?? 0) <= RECONNECT_MS) return;
     scene.violate('name-outage', `${name} does not connect to ${master}, which runs`);
     isDisturbed = true;

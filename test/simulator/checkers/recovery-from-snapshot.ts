@@ -58,7 +58,7 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     const endLoss = datasetLoss.end.bind(datasetLoss);
     datasetLoss.end = () => {
       const { values } = service.server.config;
-      if (service.replication.role !== null && values.appendonly && values.save.length === 0)
+      if (service.replication.asReplica !== null && values.appendonly && values.save.length === 0)
         record.isSuperseded = member.fileText(saving.path) === null;
       endLoss();
     };

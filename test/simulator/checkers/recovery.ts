@@ -16,7 +16,7 @@ export function checkRecovery(scene: Scene): void {
     if (service === null || service.server.persistenceStatus.loading !== null) return;
     const isSynced = isAofDurable(service, 'power-loss') && !isSwitching(member.name);
     const isEarly = how === 'power-loss' && isSwitching(member.name);
-    const isGuaranteed = service.replication.role === null && isAofDurable(service, how) && !isEarly;
+    const isGuaranteed = service.replication.isMaster && isAofDurable(service, how) && !isEarly;
     const writes = isGuaranteed ? acknowledgedBy(scene, member.name, service) : [];
     expected.set(member.name, { writes, isSynced });
   });

@@ -7,13 +7,13 @@ import type { Scene } from '../run/scene.js';
 export function checkReplicationSource(scene: Scene): void {
   const judged = new WeakSet<object>();
   scene.on('turn', ({ name }, { cluster, replication }) => {
-    const applier = replication.role?.link.applier ?? null;
+    const applier = replication.asReplica?.link.applier ?? null;
     const master = cluster?.view.myself.master ?? null;
     if (applier === null || master === null || judged.has(applier)) return;
     judged.add(applier);
-    const isCatchingUp = replication.role?.link.isCatchingUp === true;
+    const isCatchingUp = replication.asReplica?.link.isCatchingUp === true;
     // The link of a replica whose new master has no address stays with the former one.
-    if (!isCatchingUp && replication.role?.link.host !== master.host && master.host !== '') return;
+    if (!isCatchingUp && replication.asReplica?.link.host !== master.host && master.host !== '') return;
     const address = applier.client.connection?.remoteAddress;
     const source = scene.dataServers.find(({ member }) => member.address === address);
     // The server at that address may have been replaced since it answered.

@@ -14,8 +14,8 @@ export function checkReturnedData(scene: Scene): void {
   scene.on('ending', ({ name }) => returning.add(name));
   scene.on('rewinding', ({ name }) => returning.add(name));
   scene.on('turn', ({ name }, service) => {
-    const { role, group, history } = service.replication;
-    if (!returning.has(name) || !group.isEnabled || role?.link.isUp !== true) return;
+    const { asReplica, group, history } = service.replication;
+    if (!returning.has(name) || !group.isEnabled || asReplica?.link.isUp !== true) return;
     const master = scene.dataServers.find(
       ({ service: { replication } }) =>
         replication.group.isLeading &&

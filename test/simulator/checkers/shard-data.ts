@@ -11,7 +11,7 @@ export function checkShardData(scene: Scene): void {
   scene.on('turn', ({ name }, { cluster, replication }) => {
     if (cluster === null) return;
     const { myself } = cluster.view;
-    const link = replication.role?.link;
+    const link = replication.asReplica?.link;
     const isMasters = link?.isUp === true && link.host === myself.master?.host && link.port === NODE_PORT;
     if (myself.isMaster || isMasters) shards.set(name, myself.shardId);
   });

@@ -27,7 +27,7 @@ export function checkStalePromotion(scene: Scene): void {
     lackedAtStart.set(name, scene.writes.all.filter(lacks));
   });
   scene.on('turn', ({ name }, { replication }) => {
-    if (replication.role?.link.isUp !== true) return;
+    if (replication.asReplica?.link.isUp !== true) return;
     linkedMs.set(name, scene.nowMs);
     lackedAtStart.delete(name);
   });

@@ -96,7 +96,7 @@ function serversIn(scene: Scene): ServerTruth[] {
   return scene.world.members
     .filter(({ kind }) => kind === 'server')
     .map((server) => {
-      const isMaster = works(server) && server.dataService?.replication.role === null;
+      const isMaster = works(server) && server.dataService?.replication.asReplica === null;
       return {
         name: server.name,
         addresses: addressesOf(server),
@@ -119,7 +119,9 @@ function failoverBlockersAt(master: SimulatedMember, scene: Scene): string[] {
   const { replid } = master.dataService!.replication.history.identity;
   const replicas = scene.dataServers.filter(
     ({ member, service: { replication } }) =>
-      works(member) && replication.role?.link.isUp === true && replication.history.identity.replid === replid,
+      works(member) &&
+      replication.asReplica?.link.isUp === true &&
+      replication.history.identity.replid === replid,
   );
   return [
     ...(replicas.length === 0 ? [`${master.name} has no working replica`] : []),

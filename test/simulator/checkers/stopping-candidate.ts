@@ -11,8 +11,8 @@ export function checkStoppingCandidate(scene: Scene): void {
   scene.on('composed', ({ dataService }) =>
     dataService?.server.shutdown.addParticipant({
       report: () => {
-        const { role, group } = dataService.replication;
-        if (role !== null && !group.isCampaigning && !group.isElected) stopping.add(dataService);
+        const { asReplica, group } = dataService.replication;
+        if (asReplica !== null && !group.isCampaigning && !group.isElected) stopping.add(dataService);
       },
     }),
   );

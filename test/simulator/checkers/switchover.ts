@@ -4,14 +4,21 @@ import type { Scene } from '../run/scene.js';
 export function checkSwitchover(scene: Scene): void {
   const judged = new WeakSet<object>();
   scene.on('turn', ({ name }, { server, replication }) => {
-    const { role, failover, history } = replication;
-    if (role === null || !failover.isSwitchingOver || !server.shutdown.isInProgress || judged.has(role))
+    const { asReplica, failover, history } = replication;
+    if (
+      asReplica === null ||
+      !failover.isSwitchingOver ||
+      !server.shutdown.isInProgress ||
+      judged.has(asReplica)
+    )
       return;
-    judged.add(role);
-    const target = scene.dataServers.find(({ member }) => member.name === scene.world.nameOf(role.link.host));
+    judged.add(asReplica);
+    const target = scene.dataServers.find(
+      ({ member }) => member.name === scene.world.nameOf(asReplica.link.host),
+    );
     const theirs = target?.service.replication;
     // A target that has restarted since its acknowledgement has no link.
-    if (theirs?.role?.link.isUp !== true || theirs.history.identity.replid !== history.identity.replid)
+    if (theirs?.asReplica?.link.isUp !== true || theirs.history.identity.replid !== history.identity.replid)
       return;
     const missing = history.stream.lastWriteOffset - theirs.processedOffset;
     if (missing > 0)

@@ -22,9 +22,9 @@ export function checkUnrelatedGroup(scene: Scene): void {
 function findInterference({ master, replica, keys }: UnrelatedGroup): string | null {
   if (master.dataService === null || replica.dataService === null) return null;
   const { replication, server } = master.dataService;
-  if (replication.role !== null)
-    return `${master.name} has become a replica of ${replication.role.link.host}`;
-  const followed = replica.dataService.replication.role?.link.host;
+  if (replication.asReplica !== null)
+    return `${master.name} has become a replica of ${replication.asReplica.link.host}`;
+  const followed = replica.dataService.replication.asReplica?.link.host;
   if (followed !== master.address) return `${replica.name} now follows ${followed ?? 'no master'}`;
   return server.keyspace.size < keys.length ? `${master.name} has lost keys` : null;
 }

@@ -9,7 +9,7 @@ import type { Undo } from './fault.js';
 /** Returns null for a master. */
 export function failLoads({ losses }: Scene, member: SimulatedMember): Undo | null {
   const { dataService, process } = member;
-  if (dataService === null || dataService.replication.role === null) return null;
+  if (dataService === null || dataService.replication.isMaster) return null;
   const { server, replication } = dataService;
   let isActive = true;
   losses?.expectEnd(member, () => isActive);
@@ -23,7 +23,7 @@ export function failLoads({ losses }: Scene, member: SimulatedMember): Undo | nu
   });
   process.post(() => {
     server.beginTurn();
-    replication.role?.requestSnapshot();
+    replication.asReplica?.requestSnapshot();
   });
   return () => {
     isActive = false;

@@ -43,7 +43,7 @@ export class Relocations {
     if (!keepsDisk && scene.losses !== null && lacksSpare) return false;
     // Cluster nodes tell each other their addresses. Any other master is found only through a successor.
     if (scene.plan.kind === 'cluster') return true;
-    const isMaster = member.dataService?.replication.role === null || member.name === this.master();
+    const isMaster = member.dataService?.replication.asReplica === null || member.name === this.master();
     return !isMaster || (!keepsDisk && scene.mode.isOn);
   }
 

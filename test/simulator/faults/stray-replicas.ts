@@ -15,7 +15,7 @@ export function redirectStrayReplicas(scene: Scene, masterName: string | null): 
   const master = world.members.find(({ name }) => name === masterName);
   if (plan.kind !== 'sentinel' || master === undefined) return;
   for (const { member, service } of dataServers) {
-    const host = service.replication.role?.link.host;
+    const host = service.replication.asReplica?.link.host;
     if (member === master || (host !== undefined && world.nameOf(host) === master.name)) continue;
     const isStray =
       host === undefined
@@ -69,7 +69,7 @@ export function releaseFormerMembers(scene: Scene): void {
       (server) => replicationField(server, 'durable_state') === 'leading',
     );
     const group = replicationField(member, 'durable_group') ?? '';
-    if (master === undefined || service.replication.role?.link.isUp !== false) continue;
+    if (master === undefined || service.replication.asReplica?.link.isUp !== false) continue;
     if (group === '' || group === replicationField(master, 'durable_group')) continue;
     scene.emit('repaired', 'durable mode off and on', member.name);
     const set = ['CONFIG', 'SET', 'min-replicas-to-acknowledge'];

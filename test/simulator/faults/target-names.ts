@@ -72,7 +72,7 @@ export class TargetNames {
     const { world, dataServers } = this.scene;
     const master = this.nameOf(ACTIVE_MASTER);
     return dataServers
-      .filter(({ service }) => world.nameOf(service.replication.role?.link.host ?? '') === master)
+      .filter(({ service }) => world.nameOf(service.replication.asReplica?.link.host ?? '') === master)
       .map(({ member }) => member.name);
   }
 
@@ -87,8 +87,8 @@ export class TargetNames {
   }
 
   private synchronizing(): string | undefined {
-    return this.scene.dataServers.find(({ service }) => service.replication.role?.link.isUp === false)?.member
-      .name;
+    return this.scene.dataServers.find(({ service }) => service.replication.asReplica?.link.isUp === false)
+      ?.member.name;
   }
 
   private anyServer(): string {

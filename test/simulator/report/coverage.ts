@@ -118,7 +118,7 @@ function countOperatorsWork(scene: Scene, count: (name: string) => void): void {
     const report = (): void => {
       if (persistence.snapshots.isRunning || persistence.saving.isRunning)
         count('shutdowns during a snapshot');
-      if ((replication.role?.progress ?? null) !== null) count('shutdowns during a synchronization');
+      if ((replication.asReplica?.progress ?? null) !== null) count('shutdowns during a synchronization');
     };
     server.shutdown.addParticipant({ report });
   });

@@ -64,7 +64,7 @@ export class Machine {
 
   /** The address that the running server replicates; null for a master. */
   get masterHost(): string | null {
-    return this.member.dataService?.replication.role?.link.host ?? null;
+    return this.member.dataService?.replication.asReplica?.link.host ?? null;
   }
 
   writeConfiguration(lines: readonly string[]): void {

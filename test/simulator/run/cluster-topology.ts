@@ -204,9 +204,9 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       if (world.describeView(name) !== picture)
         return `${name} sees\n${world.describeView(name)}\n${first} sees\n${picture}`;
       if (!view.isServing) return `${name} does not serve:\n${picture}`;
-      const { role } = replication;
-      if (role === null) continue;
-      if (!role.link.isUp) return `${name} has no link to its master`;
+      const { asReplica } = replication;
+      if (asReplica === null) continue;
+      if (!asReplica.link.isUp) return `${name} has no link to its master`;
       const masterHost = view.myself.master?.host ?? '';
       const masterName = world.nameOf(masterHost);
       if (!names.includes(masterName)) return `${name} follows ${masterName}`;

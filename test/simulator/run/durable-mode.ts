@@ -71,7 +71,7 @@ export class DurableMode {
       if (isLeading(member.dataService)) this.master = processName(member);
       return;
     }
-    const isMaster = member.dataService.replication.role === null;
+    const isMaster = member.dataService.replication.isMaster;
     if (isMaster) this.master ??= processName(member);
     if (isMaster !== (processName(member) === this.master)) this.areGuaranteesSuspended = true;
     if (scene.nowMs - this.checkedAtMs < POLL_INTERVAL_MS) return;
@@ -101,7 +101,7 @@ export class DurableMode {
     this.hasResumed = true;
     scene.lossWindows.add('durable mode was off', this.offSinceMs);
     scene.operations.rotateKeys();
-    const masters = scene.dataServers.filter(({ service }) => service.replication.role === null);
+    const masters = scene.dataServers.filter(({ service }) => service.replication.isMaster);
     for (const write of scene.writes.all) {
       const isKept = masters.some(({ service }) => service.server.keyspace.databases[0].exists(write.key));
       if (!isKept) this.unguaranteed.add(write);
@@ -114,9 +114,9 @@ function isGroupChosen({ world }: Scene, servers: readonly SimulatedMember[]): b
   const groupAt = ({ dataService }: SimulatedMember): string | undefined =>
     dataService?.replication.group.record?.group;
   if (new Set(servers.map(groupAt)).size === 1) return true;
-  const masters = servers.filter(({ dataService }) => dataService?.replication.role === null);
+  const masters = servers.filter(({ dataService }) => dataService?.replication.asReplica === null);
   const isSent = (server: SimulatedMember): boolean =>
     groupAt(server) !== groupAt(masters[0]) &&
-    world.nameOf(server.dataService?.replication.role?.link.host ?? '') === masters[0].name;
+    world.nameOf(server.dataService?.replication.asReplica?.link.host ?? '') === masters[0].name;
   return masters.length === 1 && servers.some(isSent);
 }

@@ -81,7 +81,7 @@ export class FailoverOperator {
     const host = this.world.hostOf(this.masterName);
     for (const name of this.serverNames()) {
       const replication = this.world.member(name).dataService?.replication;
-      if (name === this.masterName || replication === undefined || replication.role?.link.host === host)
+      if (name === this.masterName || replication === undefined || replication.asReplica?.link.host === host)
         continue;
       const adminCommand = [
         ['MULTI'],

@@ -6,5 +6,5 @@ import type { Scene } from './scene.js';
 export function finalMasters(
   scene: Scene,
 ): { readonly member: SimulatedMember; readonly service: DataService }[] {
-  return scene.dataServers.filter(({ service }) => service.replication.role === null);
+  return scene.dataServers.filter(({ service }) => service.replication.isMaster);
 }

@@ -16,8 +16,8 @@ export function isLeading(service: DataService): boolean {
 
 /** Whether the server is the master of its group, as far as it knows. Its replicas may be connecting. */
 export function isMaster({ replication, server, cluster }: DataService): boolean {
-  const { group, role } = replication;
-  if (role !== null || server.persistenceStatus.loading !== null || !group.isLeading) return false;
+  const { group, asReplica } = replication;
+  if (asReplica !== null || server.persistenceStatus.loading !== null || !group.isLeading) return false;
   return cluster === null || (cluster.view.myself.isMaster && cluster.view.myself.slots.size > 0);
 }
 
@@ -46,12 +46,12 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
   }
   const service = member.dataService;
   if (service === null || service.server.persistenceStatus.loading !== null) return false;
-  const { group, role } = service.replication;
+  const { group, asReplica } = service.replication;
   // Before its start a replica has no role. A plain server beside durable ones is no member, whatever data it has.
   if (!group.hasStarted) return false;
   if (!group.isEnabled)
     return (
-      (role?.link.isUp ?? true) &&
+      (asReplica?.link.isUp ?? true) &&
       serversIn(scene, groupOf(name)).every((each) => acknowledgementsAt(each) === 0)
     );
   // The last record of a change may be on the master alone. Then only the master can lead the group.

@@ -59,7 +59,7 @@ export class LossAcceptance {
     if (this.durability === undefined || mode.wasAlwaysGuaranteed) return false;
     const isGone = !dataServers.some(({ member }) => member.name === master);
     const isStuck = dataServers.every(
-      ({ service: { replication } }) => !replication.group.isEnabled && (isGone || replication.role !== null),
+      ({ service: { replication } }) => !replication.group.isEnabled && (isGone || !replication.isMaster),
     );
     const isHeldDurable = world.members.some(
       ({ sentinelService }) => sentinelService?.sentinel.masters.get(MASTER_NAME)?.isDurable === true,

@@ -106,7 +106,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     }
     const { masterName, world } = this;
     scene.emit('repaired', 'roles ordered again', masterName);
-    if (world.member(masterName).dataService?.replication.role !== null) {
+    if (world.member(masterName).dataService?.replication.asReplica !== null) {
       this.sendCommand(masterName, ['REPLICAOF', 'NO', 'ONE']);
     }
     for (const { name } of world.members) if (name !== masterName) this.follow(name, masterName);
@@ -121,7 +121,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     if (leftMs <= 0) return;
     virtualWorld.scheduleAt(virtualWorld.nowMs + 50, null, () => {
       const service = this.world.member(target).dataService;
-      if (service !== null && service.replication.role === null) this.masterIs(target);
+      if (service !== null && service.replication.isMaster) this.masterIs(target);
       else this.watchSwitchover(target, leftMs - 50);
     });
   }

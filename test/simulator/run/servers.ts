@@ -63,15 +63,15 @@ export function startOtherGroup(world: SimulatedSentinels, logLevel: LogLevel): 
 export function replicationProblem(world: SimulatedSentinels, masterName: string): string | null {
   const master = world.members.find(({ name }) => name === masterName)?.dataService ?? null;
   if (master === null) return `${masterName} does not run`;
-  if (master.replication.role !== null) return `${masterName} is a replica`;
+  if (!master.replication.isMaster) return `${masterName} is a replica`;
   const { identity, offset } = master.replication.history;
   for (const member of world.members) {
     if (member.kind !== 'server' || member.name === masterName || OTHER_GROUP.includes(member.name)) continue;
     const service = member.dataService;
     if (service === null) return `${member.name} does not run`;
-    const { role, history } = service.replication;
-    if (role === null) return `${member.name} is a master, too`;
-    if (!role.link.isUp) return `${member.name} has no link to its master`;
+    const { asReplica, history } = service.replication;
+    if (asReplica === null) return `${member.name} is a master, too`;
+    if (!asReplica.link.isUp) return `${member.name} has no link to its master`;
     if (history.identity.replid !== identity.replid) return `${member.name} has another history`;
     if (history.offset !== offset) return `${member.name} is at ${history.offset} of ${offset}`;
   }

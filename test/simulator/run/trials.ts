@@ -45,7 +45,7 @@ export function findNotReadyReason(scene: Scene, master: SimulatedMember): strin
   if (scene.losses?.isAnyAwaited === true) return 'a server has not recovered from its loss';
   if (isFragile(scene, master)) return `${master.name} shows durable_survives_failure:0`;
   const replicas = scene.dataServers.filter(
-    ({ service }) => scene.world.nameOf(service.replication.role?.link.host ?? '') === master.name,
+    ({ service }) => scene.world.nameOf(service.replication.asReplica?.link.host ?? '') === master.name,
   );
   for (const { name, sentinelService } of scene.world.members) {
     const known = sentinelService?.sentinel.masters.get(MASTER_NAME)?.replicas;

@@ -98,7 +98,7 @@ function exhaustConnections(world: ServedWorld, host: string): ClientMistake {
   world.killComponent(restarted, 'server');
   return {
     cause: 'maxclients',
-    isOver: () => world.serverOf(restarted)?.replication.role?.link.isUp === true,
+    isOver: () => world.serverOf(restarted)?.replication.asReplica?.link.isUp === true,
     findViolation: () => (replies.includes(false) ? null : 'no client was refused'),
     fix() {
       for (const connection of connections) connection.close();

@@ -40,6 +40,9 @@ export function divergeAndRepair(world: ServedWorld, preferred: string): void {
   entry.bytes[entry.end - 1] ^= 1;
   if (!verify().includes(server.config.values['durable-name'])) return;
   call(victim, 'REPLCONF', 'VERIFY', 'RESYNC');
-  world.until(() => replication.role?.link.isUp === true && replication.group.status().isInSync, LIMIT_MS);
+  world.until(
+    () => replication.asReplica?.link.isUp === true && replication.group.status().isInSync,
+    LIMIT_MS,
+  );
   verify();
 }

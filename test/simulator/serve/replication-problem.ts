@@ -8,12 +8,14 @@ export function findReplicationProblem(
 ): string | null {
   const servers = hosts.flatMap((host) => world.serverOf(host, shard)?.replication ?? []);
   if (servers.length < hosts.length) return `not all of ${hosts.join()} have a server`;
-  const masters = servers.filter(({ role }) => role === null);
+  const masters = servers.filter(({ asReplica }) => asReplica === null);
   if (masters.length !== 1) return `${masters.length} of ${hosts.join()} are masters`;
   const { identity, offset } = masters[0].history;
   const behind = servers.findIndex(
-    ({ role, history }) =>
-      role?.link.isUp === false || history.identity.replid !== identity.replid || history.offset !== offset,
+    ({ asReplica, history }) =>
+      asReplica?.link.isUp === false ||
+      history.identity.replid !== identity.replid ||
+      history.offset !== offset,
   );
   return behind < 0 ? null : `${hosts[behind]} does not have the whole stream of its master`;
 }

@@ -191,7 +191,7 @@ export class ServedGroup extends ServedMachines {
   }
 
   private isMaster({ name, hasServer }: WatchedMachine): boolean {
-    return hasServer && this.world.serverOf(name)?.replication.role === null;
+    return hasServer && this.world.serverOf(name)?.replication.asReplica === null;
   }
 
   private isAway(machine: WatchedMachine): boolean {

@@ -99,7 +99,7 @@ export class ServedTopology extends MemberTopology {
   master(): string | null {
     const { served, group } = this;
     const masters = group.machines.filter(
-      ({ name, isWitness }) => !isWitness && served.serverOf(name)?.replication.role === null,
+      ({ name, isWitness }) => !isWitness && served.serverOf(name)?.replication.asReplica === null,
     );
     const active = masters.find(({ name }) => name === this.scene?.latestWrite?.server);
     return (active ?? masters.at(0) ?? group.machines[0]).name;

@@ -50,7 +50,7 @@ export class MemberClient extends WorkloadClient {
 /** A proxy does not say which server has answered. That one may have ended since; the name is empty then. */
 function masterWith({ dataServers }: Scene, key: string): string {
   const master = dataServers.find(
-    ({ service }) => service.replication.role === null && service.server.keyspace.databases[0].exists(key),
+    ({ service }) => service.replication.isMaster && service.server.keyspace.databases[0].exists(key),
   );
   return master?.member.name ?? '';
 }

@@ -54,7 +54,7 @@ export class OtherMasters {
   killAll(): () => void {
     const masters = [...this.groups.values()]
       .flat()
-      .filter(({ dataService }) => dataService?.replication.role === null);
+      .filter(({ dataService }) => dataService?.replication.asReplica === null);
     for (const master of masters) master.kill();
     return () => masters.forEach((master) => master.start());
   }
@@ -63,7 +63,9 @@ export class OtherMasters {
   findProblem(sentinelName: string, peers: number): string | null {
     const sentinel = this.world.member(sentinelName).sentinelService?.sentinel;
     for (const [group, servers] of this.groups) {
-      const masters = servers.filter(({ dataService }) => dataService?.replication.role?.link.isUp !== true);
+      const masters = servers.filter(
+        ({ dataService }) => dataService?.replication.asReplica?.link.isUp !== true,
+      );
       if (masters.length !== 1) return `${group} has no master with a replica`;
       const known = sentinel?.masters.get(group);
       if (known?.address.ip !== masters[0].address)

@@ -141,7 +141,7 @@ export class SimulatedCluster extends SimulatedWorld {
       viewTexts.size === 1 &&
       names.every((name) => {
         const { view, replication } = this.cluster(name);
-        return view.isServing && (replication.role === null || replication.role.link.isUp);
+        return view.isServing && replication.asReplica?.link.isUp !== false;
       })
     );
   }

@@ -30,18 +30,44 @@ function importsOf(path: string): string[] {
   return [...text.matchAll(/(?<!-)(?:from|import)\s*\(?\s*'([^']+)'/g)].map((match) => match[1]);
 }
 
-/** Finds cycles in a graph of imports. Each is the list of its files. */
+/**
+ * The import cycles that remain, each by one of its modules, with the directory that it must not leave. They exist only between types:
+ * these objects own each other, and an interface between them would repeat a class.
+ */
+const KNOWN_CYCLES: Readonly<Record<string, string>> = {
+  // A command's handler gets a client, which has its server, which has the commands.
+  'engine/server/server': 'engine/server/',
+  // Lua's values contain each other, and its functions get the machine that calls them.
+  'engine/scripting/lua/machine': 'engine/scripting/lua/',
+  // A world has hosts, which have processes, whose timers and connections act on the world.
+  'base/platform/virtual/world': 'base/platform/virtual/',
+  'base/multiplexing/shared-link': 'base/multiplexing/',
+  'data/keyspace/keyspace': 'data/keyspace/',
+  // The components of a failover call each other. Each one picks the members of `Sentinel` that it uses.
+  'sentinel/sentinel': 'sentinel/',
+  'sentinel/instances/master': 'sentinel/',
+  'proxy/cluster/lanes/shard-connection': 'proxy/cluster/',
+  'operations/migration/target/target-migration-state': 'operations/migration/target/',
+};
+
+/** The sets of modules that all import each other, directly or not (Kosaraju's algorithm). */
 function cyclesIn(imports: ReadonlyMap<string, readonly string[]>): string[][] {
-  const cycles: string[][] = [];
+  const importers = Map.groupBy(
+    [...imports].flatMap(([from, targets]) => targets.map((to) => ({ from, to }))),
+    ({ to }) => to,
+  );
   const visited = new Set<string>();
-  const visit = (file: string, path: readonly string[]): void => {
-    if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file]);
-    if (visited.has(file)) return;
-    visited.add(file);
-    for (const imported of imports.get(file) ?? []) visit(imported, [...path, file]);
+  const reach = (module: string, next: (module: string) => readonly string[]): string[] => {
+    if (visited.has(module)) return [];
+    visited.add(module);
+    return [...next(module).flatMap((each) => reach(each, next)), module];
   };
-  for (const file of imports.keys()) visit(file, []);
-  return cycles;
+  const finished = [...imports.keys()].flatMap((module) => reach(module, (each) => imports.get(each) ?? []));
+  visited.clear();
+  return finished
+    .reverse()
+    .map((module) => reach(module, (each) => importers.get(each)?.map(({ from }) => from) ?? []))
+    .filter((modules) => modules.length > 1);
 }
 
 const files = sourceFiles();
@@ -62,20 +88,29 @@ describe('the source tree', () => {
     expect(problems).toEqual([]);
   });
 
-  it('has no import cycle in apps/, not even through types or dynamic imports', () => {
-    const moduleOf = (path: string): string => relative(SOURCE, path).replace(/(\.d)?\.[jt]s$/, '');
+  it('has no import cycle but the known ones, not even through types or dynamic imports', () => {
+    const moduleOf = (path: string): string =>
+      relative(SOURCE, path)
+        .replaceAll(sep, '/')
+        .replace(/(\.d)?\.[jt]s$/, '');
     const imports = new Map(
-      sourceFiles(join(SOURCE, 'apps')).map((file) => [
+      files.map((file) => [
         moduleOf(file),
         importsOf(file)
           .filter((specifier) => specifier.startsWith('.'))
           .map((specifier) => moduleOf(resolve(dirname(file), specifier))),
       ]),
     );
-    expect(cyclesIn(imports)).toEqual([]);
+    const cycles = cyclesIn(imports);
+    const isKnown = (cycle: readonly string[]): boolean =>
+      cycle.some(
+        (name) => name in KNOWN_CYCLES && cycle.every((each) => each.startsWith(KNOWN_CYCLES[name])),
+      );
+    expect(cycles.filter((cycle) => !isKnown(cycle))).toEqual([]);
+    expect(cycles.flat()).toEqual(expect.arrayContaining(Object.keys(KNOWN_CYCLES)));
     // The check finds a cycle as soon as one import points back.
-    const program = join('apps', 'vedette', 'program');
-    imports.set(join('apps', 'vedette', 'output-printer'), [program]);
+    const program = 'apps/vedette/program';
+    imports.set('apps/vedette/output-printer', [program]);
     expect(cyclesIn(imports).flat()).toContain(program);
   });
 
@@ -113,9 +148,9 @@ describe('the source tree', () => {
     const folder = join(SOURCE, 'failover', 'durable');
     const kind =
       /\b(electionTimeoutMs|isClusterNode|usesShardElections|shardAddresses|cause|instanceof \w*(Policy|Campaign))\b|facts\.peers|peers\.length|\/policies\//;
-    // state-machine-types.ts declares the facts that the policies read.
+    // These two files declare the facts and the events that the policies read.
     const core = readdirSync(folder).filter(
-      (name) => name.endsWith('.ts') && name !== 'state-machine-types.ts',
+      (name) => name.endsWith('.ts') && name !== 'server-facts.ts' && name !== 'state-machine-types.ts',
     );
     expect(core.filter((name) => kind.test(readFileSync(join(folder, name), 'utf8')))).toEqual([]);
   });

@@ -457,7 +457,7 @@ describe('a master that restarts with its data, and without its nodes.conf', () 
 });
 
 it('a replica gives up a handshake that has gone silent, while its master answers on the bus', () => {
-  const link = (): string => cluster.cluster('r1-1').replication.role!.link.stateName;
+  const link = (): string => cluster.cluster('r1-1').replication.asReplica!.link.stateName;
   const { network } = cluster.virtualWorld;
   cluster.pause('m1');
   network.cut('r1-1', 'm1');

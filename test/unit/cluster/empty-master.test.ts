@@ -113,7 +113,7 @@ describe('a master of a cluster that restarts from an old snapshot', () => {
   it('is followed by a replica that must not take over, when that has saved its data', () => {
     const cluster = rolledBack('cluster-replica-no-failover yes');
     cluster.advance(20_000);
-    expect(cluster.service('r1-1').replication.role?.link.isUp).toBe(true);
+    expect(cluster.service('r1-1').replication.asReplica?.link.isUp).toBe(true);
     expect(savedFiles(cluster)).toHaveLength(1);
   });
 
@@ -134,7 +134,7 @@ it('a former master of a cluster saves the writes that its successor lacks', () 
   cluster.call('r1-1', 'CLUSTER', 'FAILOVER', 'TAKEOVER');
   cluster.advance(1000);
   heal();
-  cluster.until(() => cluster.service('m1').replication.role?.link.isUp === true);
+  cluster.until(() => cluster.service('m1').replication.asReplica?.link.isUp === true);
   const { disk } = cluster.virtualWorld.host('m1');
   const files = disk.list('/m1').filter((name) => name.startsWith('rewound-writes-'));
   expect(files.map((name) => disk.durableText(`/m1/${name}`))).toEqual([

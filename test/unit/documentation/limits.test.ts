@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Scripting } from '../../../src/engine/scripting/scripting.js';
 import { encodeRequest } from '../../support/resp.js';
 import { TestServer } from '../../support/test-server.js';
+import { installScripting } from '../../../src/engine/scripting/install-scripting.js';
 
 const PAGE = readFileSync(join(import.meta.dirname, '../../../docs/reference/limits.md'), 'utf8');
 const MIB = 1024 * 1024;
@@ -20,7 +20,7 @@ const nested = (depth: number): string => `local t = {} for i = 2, ${depth} do t
 function check(directives: Record<string, string>, [error, limit, bytesOf]: Case): void {
   const server = new TestServer({ 'proto-max-bulk-len': '2mb', 'busy-reply-threshold': '0', ...directives });
   server.server.acl.loadAtStart([]);
-  new Scripting(server.server);
+  installScripting(server.server);
   const [accepted, refused] = [limit, limit + 1].map((size) => {
     const client = server.connect();
     client.sendBytes(bytesOf(size));

@@ -43,7 +43,7 @@ describe.each([THREE, { members: ['a', 'b'], witnesses: ['c'] }])('with the copi
       expect(call(world, 'b', 'INCR', 'n')).toBe(2);
       heal();
       world.start('a');
-      world.until(() => world.serverOf('a')?.replication.role?.link.isUp === true, LIMIT_MS);
+      world.until(() => world.serverOf('a')?.replication.asReplica?.link.isUp === true, LIMIT_MS);
       expect(call(world, 'a', 'INCR', 'n')).toBe(3);
     },
   );

@@ -172,7 +172,7 @@ test('the masters of a machine serve full resynchronizations one after the other
         members.find((each) => each !== host)!,
         shard,
       )!
-      .replication.role!.requestSnapshot();
+      .replication.asReplica!.requestSnapshot();
   const states = new Set<string>();
   world.until(() => {
     const sessions = masters.flatMap(({ replicas }) => replicas.list).filter(({ isOnline }) => !isOnline);
@@ -190,7 +190,8 @@ test('the masters of a machine serve full resynchronizations one after the other
 
 test('a member with a new disk copies its shards one after the other, and its former nodes are forgotten', () => {
   const world = formed({ ...FOUR_SHARDS, directives: ['repl-diskless-sync-delay 1'] });
-  const links = () => SHARDS.flatMap((shard) => world.serverOf('a', shard)?.replication.role?.link ?? []);
+  const links = () =>
+    SHARDS.flatMap((shard) => world.serverOf('a', shard)?.replication.asReplica?.link ?? []);
   let mostCopies = 0;
   whileWriting(world, 'b', () => {
     world.loseDisk('a');

@@ -119,7 +119,7 @@ describe('full resynchronization', () => {
     fill(master);
     replica.call('SET', 'old', 'data');
     replica.call('REPLICAOF', master.host, PORT);
-    world.until(() => replica.replication.role?.link.stateName === 'sync');
+    world.until(() => replica.replication.asReplica?.link.stateName === 'sync');
     expect(replica.call('GET', 'old')).toBe('data');
     world.until(() => replica.isUp);
     expect(replica.call('GET', 'old')).toBeNull();

@@ -23,7 +23,7 @@ function pairWith(master: readonly string[], replica = master, quorum: number | 
 
 function untilLinked(group: SentinelWorld, limitMs = 10_000): void {
   group.advance(10);
-  group.until(() => group.service('server-2').replication.role?.link.isUp === true, limitMs);
+  group.until(() => group.service('server-2').replication.asReplica?.link.isUp === true, limitMs);
 }
 
 function loseDisk(group: SentinelWorld): void {
@@ -247,7 +247,7 @@ it('a replica with data is not taken for an empty one that the master sees at th
   const heal = group.virtualWorld.network.partition('server-1', 'server-2');
   loseDisk(group);
   group.startServer('server-3', 'server-1', directives);
-  group.until(() => group.service('server-3').replication.role?.link.isUp === true);
+  group.until(() => group.service('server-3').replication.asReplica?.link.isUp === true);
   heal();
   group.until(() => group.service('server-2').replication.guard.isRefusing);
   group.advance(500);

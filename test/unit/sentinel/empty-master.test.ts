@@ -170,7 +170,7 @@ describe('a master that is empty on purpose', () => {
     group.untilReady(2, 0);
     restart(group, 'server-1', 'server-2', 'server-3');
     group.until(() =>
-      ['server-2', 'server-3'].every((name) => group.service(name).replication.role?.link.isUp),
+      ['server-2', 'server-3'].every((name) => group.service(name).replication.asReplica?.link.isUp),
     );
     expect(group.masterAt('sentinel-1')).toBe('server-1');
   });
@@ -194,7 +194,7 @@ it('a replica that restarts with its log goes on following the master that has s
   group.call('server-1', 'SET', 'key', 'value');
   group.advance(100);
   restart(group, 'server-2');
-  group.until(() => group.service('server-2').replication.role?.link.isUp === true);
+  group.until(() => group.service('server-2').replication.asReplica?.link.isUp === true);
   expect(group.has('+empty-master')).toBe(false);
 });
 

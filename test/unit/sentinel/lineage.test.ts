@@ -7,7 +7,7 @@ function twoGroups(guards = 'yes'): SentinelWorld {
   const group = SentinelWorld.of(2, 3, { lines: [`data-loss-guards ${guards}`] });
   group.startServer('other-master', null);
   group.startServer('stranger', 'other-master');
-  group.until(() => group.service('stranger').replication.role?.link.isUp === true);
+  group.until(() => group.service('stranger').replication.asReplica?.link.isUp === true);
   group.call('other-master', 'SET', 'large', 'x'.repeat(100_000));
   group.call('server-1', 'SET', 'key', 'value');
   group.advance(1000);
@@ -32,7 +32,7 @@ describe('a replica from another group that has not synchronized', () => {
   it.each(['yes', 'no'])('it is not preferred to the replica that has the data (guards: %s)', (guards) => {
     const group = twoGroups(guards);
     give(group);
-    const { offsets } = group.service('stranger').replication.role!;
+    const { offsets } = group.service('stranger').replication.asReplica!;
     expect(offsets.applied).toBeGreaterThan(group.service('server-2').replication.history.offset);
     group.kill('server-1');
     group.untilPublished('+switch-master');

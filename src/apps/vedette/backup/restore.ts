@@ -8,7 +8,8 @@ import { formatRestorePoint } from '../../../operations/backup/listing/restore-p
 import { openLocation } from '../../../operations/backup/backup-location.js';
 import { abandonRestore } from '../../../operations/backup/restoring/abandoned-restore.js';
 import { archiveSource } from '../../../operations/backup/restoring/archive-source.js';
-import type { Contents, Source } from '../../../operations/backup/restoring/dataset.js';
+import type { Source } from '../../../operations/backup/restoring/dataset.js';
+import type { Contents } from '../../../operations/backup/format/snapshot-walk.js';
 import { RestoreError } from '../../../operations/backup/restoring/errors.js';
 import { restoreToFile } from '../../../operations/backup/restoring/file-restore.js';
 import { plainFiles } from '../../../operations/backup/restoring/rdb-file-source.js';

@@ -10,18 +10,9 @@
 import { IGNORING_HANDLER } from '../ignoring-handler.js';
 import type { Address, Connection, ConnectionHandler, Timer } from '../platform.js';
 import { systemError } from '../virtual/system-error.js';
-import type { EmbeddedLinks } from './embedded-links.js';
+import type { EmbeddedLinks, ConnectionOwner } from './embedded-links.js';
 import { ConnectionFlow, type FlowItem } from './connection-flow.js';
 import { CLIENTS, type Party } from './link-fault-rule.js';
-
-export interface ConnectionOwner {
-  readonly name: Party;
-  readonly isAlive: boolean;
-  /** Whether the process is stopped or busy, so that its code does not run. */
-  readonly isSuspended: boolean;
-  /** Runs code of the process at the end of this turn, or when the process continues. */
-  post(run: () => void): void;
-}
 
 /** Opens the real connection. */
 export type Begin = (handler: ConnectionHandler) => Connection;

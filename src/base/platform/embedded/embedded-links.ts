@@ -1,11 +1,27 @@
 /** The links between embedded processes, and to programs outside, with the rule that applies faults to them. */
 import type { Address, Connection, Platform } from '../platform.js';
-import type { ConnectionOwner, EmbeddedConnection } from './connection.js';
 import { OPEN_LINKS, type LinkRule, type Party } from './link-fault-rule.js';
+
+export interface ConnectionOwner {
+  readonly name: Party;
+  readonly isAlive: boolean;
+  /** Whether the process is stopped or busy, so that its code does not run. */
+  readonly isSuspended: boolean;
+  /** Runs code of the process at the end of this turn, or when the process continues. */
+  post(run: () => void): void;
+}
+
+/** A connection to which the rule applies. */
+export interface LinkedConnection extends Connection {
+  readonly owner: ConnectionOwner;
+  continueIfPossible(): void;
+  discard(): void;
+  reset(): void;
+}
 
 export class EmbeddedLinks {
   rule: LinkRule = OPEN_LINKS;
-  private readonly connections = new Set<EmbeddedConnection>();
+  private readonly connections = new Set<LinkedConnection>();
   /** The process that listens on a port, or did last: an address still belongs to its process while that is down. */
   private readonly listeners = new Map<number, Party>();
   /** Open connections that were opened within this process, by both ports: the system gives one local port to connections with different targets. */
@@ -42,15 +58,15 @@ export class EmbeddedLinks {
     return 'port' in address ? (this.listeners.get(address.port) ?? null) : null;
   }
 
-  connectionsOf(owner: ConnectionOwner): EmbeddedConnection[] {
+  connectionsOf(owner: ConnectionOwner): LinkedConnection[] {
     return [...this.connections].filter((connection) => connection.owner === owner);
   }
 
-  add(connection: EmbeddedConnection): void {
+  add(connection: LinkedConnection): void {
     this.connections.add(connection);
   }
 
-  remove(connection: EmbeddedConnection): void {
+  remove(connection: LinkedConnection): void {
     this.connections.delete(connection);
     this.closed(connection);
   }

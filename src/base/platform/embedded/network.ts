@@ -10,8 +10,8 @@ import type {
   Resolution,
   ResolveCallback,
 } from '../platform.js';
-import { EmbeddedConnection, type ConnectionOwner } from './connection.js';
-import type { EmbeddedLinks } from './embedded-links.js';
+import { EmbeddedConnection } from './connection.js';
+import type { EmbeddedLinks, ConnectionOwner } from './embedded-links.js';
 
 export interface NetworkOwner extends ConnectionOwner {
   run(code: () => void): void;

@@ -2,7 +2,8 @@
 import type { Entry } from '../../../data/keyspace/entry.js';
 import type { Client } from '../../server/clients/client.js';
 import { MARK_LENGTH } from '../../../data/value-types/stream/entries/cursor.js';
-import type { Consumer, Group } from '../../../data/value-types/stream/groups/group.js';
+import type { Group } from '../../../data/value-types/stream/groups/group.js';
+import type { Consumer } from '../../../data/value-types/stream/groups/pending-entries.js';
 import { entriesReadAfter } from '../../../data/value-types/stream/groups/consumer-group-lag.js';
 import { MAX_ID, StreamId } from '../../../data/value-types/stream/stream-id.js';
 import type { Stream } from '../../../data/value-types/stream/stream.js';

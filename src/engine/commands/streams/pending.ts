@@ -2,7 +2,8 @@
 import type { ReplySink } from '../../../base/resp/reply-sink.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import type { Consumer, Group } from '../../../data/value-types/stream/groups/group.js';
+import type { Group } from '../../../data/value-types/stream/groups/group.js';
+import type { Consumer } from '../../../data/value-types/stream/groups/pending-entries.js';
 import { MIN_ID, StreamId } from '../../../data/value-types/stream/stream-id.js';
 import { STREAM } from '../../../data/value-types/stream/type.js';
 import { integerAt } from '../arguments.js';

@@ -7,7 +7,8 @@ import { ByteRange } from '../../../base/resp/byte-range.js';
 import type { CommandWriter } from '../../../base/resp/command-writer.js';
 import type { Client } from '../../server/clients/client.js';
 import { exactCounter } from '../../../data/value-types/stream/counter-precision.js';
-import type { Consumer, Group } from '../../../data/value-types/stream/groups/group.js';
+import type { Group } from '../../../data/value-types/stream/groups/group.js';
+import type { Consumer } from '../../../data/value-types/stream/groups/pending-entries.js';
 import type { StreamId } from '../../../data/value-types/stream/stream-id.js';
 
 const idText = new ByteRange();

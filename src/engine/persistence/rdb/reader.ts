@@ -94,6 +94,7 @@ export class RdbReader {
   /** Valid when the snapshot is complete. */
   hasChecksum = false;
   private readonly input = new RdbInput();
+  private templates: HashTemplates | null = null;
   private readonly crc = new Crc64();
   private readonly sink: RdbSink;
   private readonly options: RdbReaderOptions;
@@ -229,7 +230,8 @@ export class RdbReader {
         this.state = 'opcode';
         return this.sink.onModuleAux(this.moduleName);
       case 'hash template':
-        if ((input.templates ??= new HashTemplates()).readNext(input)) this.state = 'opcode';
+        input.templates = this.templates ??= new HashTemplates();
+        if (this.templates.readNext(input)) this.state = 'opcode';
         return;
       case 'checksum':
         return this.readChecksum();

@@ -3,10 +3,11 @@ import type { Timer } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
 import { EMPTY_CHECKSUM, extendChecksum, formatChecksum } from '../aof/checksum.js';
-import type { Persistence } from '../persistence.js';
 import { SnapshotFile } from '../snapshot/snapshot-file.js';
 import type { SnapshotWalk } from '../snapshot/snapshot-walk.js';
 import type { Written } from './excerpt-writer.js';
+import type { Snapshots } from '../snapshots.js';
+import type { TemporaryFiles } from '../temporary-files.js';
 
 const BUSY_RETRY_MS = 100;
 
@@ -16,14 +17,16 @@ export class DatasetWriter {
 
   constructor(
     private readonly server: Server,
-    private readonly persistence: Persistence,
+    private readonly snapshots: Snapshots,
+    private readonly temporaries: TemporaryFiles,
+    private readonly isSaving: () => boolean,
   ) {
     server.closeListeners.push(() => this.timer?.cancel());
   }
 
   /** The stream position, which names the dataset across restarts. Null without one, and if a replica may have writes of its own. */
   get identity(): string | null {
-    const position = this.persistence.snapshots.streamPosition();
+    const position = this.snapshots.streamPosition();
     if (position === null || !this.server.config.values['replica-read-only']) return null;
     return `${position.replid.slice(0, 8)}-${position.offset}`;
   }
@@ -34,10 +37,10 @@ export class DatasetWriter {
   }
 
   whenIdle(work: () => void, delayMs = 0): void {
-    const { server, persistence } = this;
+    const { server } = this;
     this.timer = server.platform.timers.after(delayMs, () => {
       const isBusy =
-        persistence.saving.isBusy || server.suspension.isActive || server.persistenceStatus.loading !== null;
+        this.isSaving() || server.suspension.isActive || server.persistenceStatus.loading !== null;
       if (isBusy) this.whenIdle(work, BUSY_RETRY_MS);
       else work();
     });
@@ -45,7 +48,7 @@ export class DatasetWriter {
 
   /** Serializes the dataset without writing it. The result is kept, so a server that waits for space does this once. */
   measure(done: (bytes: number) => void): void {
-    const { snapshots } = this.persistence;
+    const { snapshots } = this;
     if (this.measuredBytes !== null) return done(this.measuredBytes);
     this.whenIdle(() => {
       const format = snapshots.preferredVersion;
@@ -61,7 +64,7 @@ export class DatasetWriter {
 
   /** @param pathOf gets the {@link identity}, or else the checksum of the keys. It is called late, because other servers add files too. */
   write(pathOf: (identity: string) => string, done: Written): void {
-    const { snapshots, temporaries } = this.persistence;
+    const { snapshots, temporaries } = this;
     this.whenIdle(() => {
       const { identity } = this;
       const format = snapshots.preferredVersion;

@@ -9,7 +9,6 @@ import { textFromBytes } from '../../../base/resp/ascii.js';
 import { formatBytes } from '../../../base/text/format.js';
 import type { Server } from '../../server/server.js';
 import { followFreeSpace } from '../free-space.js';
-import type { Persistence } from '../persistence.js';
 import { BacklogTailExport, type TailSource } from './backlog-tail-export.js';
 import { DatasetWriter } from './dataset-writer.js';
 import { endOfFile, writeExcerpt, type Excerpt, type Written } from './excerpt-writer.js';
@@ -22,6 +21,8 @@ import {
   type RescuedFile,
   type SaveReason,
 } from './kinds.js';
+import type { Snapshots } from '../snapshots.js';
+import type { TemporaryFiles } from '../temporary-files.js';
 
 /** Gets the reason why the data are in no file, or null. */
 type Done = (problem: string | null) => void;
@@ -42,9 +43,11 @@ export class RescuedFiles {
 
   constructor(
     private readonly server: Server,
-    private readonly persistence: Persistence,
+    snapshots: Snapshots,
+    private readonly temporaries: TemporaryFiles,
+    private readonly saving: () => { readonly path: string; readonly isBusy: boolean },
   ) {
-    this.dataset = new DatasetWriter(server, persistence);
+    this.dataset = new DatasetWriter(server, snapshots, temporaries, () => saving().isBusy);
     server.closeListeners.push(() => this.tail?.close());
     server.config.follow(['dir'], () => void this.list());
     followFreeSpace(
@@ -198,7 +201,7 @@ export class RescuedFiles {
       const base = baseOf(this.nextNumber(stem));
       return base + unusedSuffix(disk, (suffix) => [base + suffix + extension]) + extension;
     };
-    writeExcerpt(disk, this.persistence.temporaries, excerpt, namesakes, newPath, done);
+    writeExcerpt(disk, this.temporaries, excerpt, namesakes, newPath, done);
   }
 
   /** The caller logs a failure, because it knows what follows. @param cause a sentence on the data that are discarded */
@@ -232,11 +235,11 @@ export class RescuedFiles {
 
   /** A full disk can end a server that appends to its AOF, so there must also be room for the writes until the next reading. */
   private keepRoom(freeBytes: number | null): void {
-    const { server, persistence } = this;
+    const { server, temporaries } = this;
     const neededBytes = this.lastSnapshotBytes + Math.max(0, server.aofPosition - this.aofPosition);
     this.aofPosition = server.aofPosition;
     // A temporary file occupies the space that is kept for it.
-    this.release(freeBytes === null || persistence.temporaries.exist ? 0 : neededBytes - freeBytes);
+    this.release(freeBytes === null || temporaries.exist ? 0 : neededBytes - freeBytes);
   }
 
   /** Deletes routine files, the least valuable first, until they have freed this much. Returns whether it has deleted any. */
@@ -268,7 +271,7 @@ export class RescuedFiles {
     const { config, platform, persistenceStatus } = this.server;
     const { save, appendonly } = config.values;
     const savedBytes = (): number =>
-      this.attempt('list', () => sizeOf(platform.disk, this.persistence.saving.path)) ?? 0;
+      this.attempt('list', () => sizeOf(platform.disk, this.saving().path)) ?? 0;
     return [
       ...(save.length > 0 ? [savedBytes()] : []),
       ...(appendonly ? [persistenceStatus.aofBaseSizeBytes] : []),

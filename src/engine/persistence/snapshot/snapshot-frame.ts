@@ -79,8 +79,6 @@ export const HISTORIES_FIELD = 'repl-histories';
 export const WRITES_END_FIELD = 'repl-writes-end';
 /** A field of Vedette: set if a replica has written the snapshot itself, and has not received it from its master. */
 export const BY_REPLICA_FIELD = 'saved-by-replica';
-/** A field of Vedette: the id of the member whose server has saved this snapshot as its own file. */
-export const BY_MEMBER_FIELD = 'saved-by-member';
 /** A field of Vedette: a migration's next writes may need the expired keys. */
 export const KEEPS_EXPIRED_FIELD = 'keeps-expired';
 

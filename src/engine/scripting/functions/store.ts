@@ -4,8 +4,8 @@ import { BytesMap } from '../../../base/resp/bytes-map.js';
 import type { FunctionLibraries, RestorePolicy } from '../../server/function-libraries.js';
 import { DOES_NOT_FIT } from '../../server/memory/process-memory.js';
 import type { ScriptEngine } from '../script-engine.js';
-import type { Scripting } from '../scripting.js';
 import { loadLibrary, readMetadata, type Library, type LibraryFunction } from './library.js';
+import type { EngineHost } from '../redis-api.js';
 
 export type LoadOutcome =
   { readonly kind: 'loaded'; readonly name: string } | { readonly kind: 'refused'; readonly text: string };
@@ -20,11 +20,11 @@ export class FunctionStore implements FunctionLibraries {
   private libraryBytes = 0;
   createdEngine: ScriptEngine | null = null;
 
-  constructor(private readonly scripting: Scripting) {}
+  constructor(private readonly host: EngineHost) {}
 
   get engine(): ScriptEngine {
     if (this.createdEngine !== null) return this.createdEngine;
-    const engine = this.scripting.createEngine();
+    const engine = this.host.createEngine();
     engine.makeReadOnly();
     engine.machine.roots = () => Array.from(this.byName.values(), ({ callback }) => callback);
     this.createdEngine = engine;
@@ -69,7 +69,7 @@ export class FunctionStore implements FunctionLibraries {
     const existing = this.libraries.get(metadata.name);
     if (existing !== undefined && !replaces)
       return refused(`ERR Library ${quotesName ? `'${metadata.name}'` : metadata.name} already exists`);
-    const library = loadLibrary(this.engine, this.scripting, source, metadata);
+    const library = loadLibrary(this.engine, this.host, source, metadata);
     if (typeof library === 'string') return refused(library);
     for (const [key, { name }] of library.functions) {
       const other = this.byName.get(key);
@@ -125,7 +125,7 @@ export class FunctionStore implements FunctionLibraries {
   }
 
   check(sources: readonly string[]): string | null {
-    return new FunctionStore(this.scripting).restore(sources, 'flush');
+    return new FunctionStore(this.host).restore(sources, 'flush');
   }
 
   private remove(library: Library): void {

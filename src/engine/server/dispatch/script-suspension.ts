@@ -8,7 +8,7 @@
  * A master with a busy timeout suspends a script before `busy-reply-threshold`, so that SCRIPT KILL reaches it. Other commands
  * then wait until that threshold, as if the script still blocked the server.
  */
-import { INTERNAL_USER_PREFIX } from '../../../base/resp/well-known-names.js';
+import { PROBING_USERS } from '../../../base/resp/well-known-names.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';
@@ -22,12 +22,6 @@ const CONNECTION_COMMANDS: ReadonlySet<string> = new Set(
   `ping info role select readonly command command|docs client|id client|setname client|setinfo
    cluster|info cluster|nodes cluster|slots cluster|shards`.split(/\s+/),
 );
-
-/** A held command of these users would block the health checks behind it. */
-const PROBING_USERS: ReadonlySet<string> = new Set([
-  `${INTERNAL_USER_PREFIX}member`,
-  `${INTERNAL_USER_PREFIX}proxy`,
-]);
 
 export class ScriptSuspension implements Gate {
   readonly rank = GateRank.Busy;
@@ -90,7 +84,7 @@ export class ScriptSuspension implements Gate {
 
   /** Postpones a command that has passed the gate, unless it can run beside the suspended one. */
   holds(client: Client, command: Command, request: Request): boolean {
-    if (client.isTrusted || command.allowedWhenBusy || isHarmless(command, request)) return false;
+    if (client.isTrusted || command.allowedWhenBusy || this.isHarmless(command, request)) return false;
     client.postponed = request.keep();
     this.held.add(client);
     return true;
@@ -127,18 +121,17 @@ export class ScriptSuspension implements Gate {
   refusal(client: Client, command: Command, request: Request): string | null {
     if (command.allowedWhenBusy) return null;
     if (PROBING_USERS.has(client.user.name) && this.server.runningCommand.toleratesSlowCommands)
-      return isHarmless(command, request) ? null : this.busyText;
+      return this.isHarmless(command, request) ? null : this.busyText;
     return this.isRefusing ? this.busyText : null;
+  }
+
+  private isHarmless(command: Command, request: Request): boolean {
+    if (CONNECTION_COMMANDS.has(command.fullName)) return true;
+    return this.server.ports.administration?.isHarmless?.(command, request) === true;
   }
 
   private releaseHeld(): void {
     for (const client of this.held) this.server.resumeLater(client);
     this.held.clear();
   }
-}
-
-/** MEMBER TELL and MEMBER CHANGES may change users and settings. */
-function isHarmless({ fullName }: Command, request: Request): boolean {
-  if (fullName === 'member') return !request.isWord(1, 'tell') && !request.isWord(1, 'changes');
-  return CONNECTION_COMMANDS.has(fullName);
 }

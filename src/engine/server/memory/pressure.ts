@@ -3,15 +3,12 @@
  * output of clients that do not read. All of it can be recreated, or belongs to the client that has caused the shortage.
  */
 import { evictionLimitBytes } from '../../../base/config/memory-limit.js';
-import { MIB } from '../../../base/platform/units.js';
 import type { Server } from '../server.js';
 import type { ProcessMemory } from './process-memory.js';
 import { StalledReaders } from './stalled-readers.js';
 
 /** The release begins at this share of the limit, so that it is done before writes are refused. */
 const PRESSURE_SHARE = 0.8;
-/** A member's own process, with its proxy, is in the same container. */
-const MEMBER_PROCESS_BYTES = 90 * MIB;
 /** A client is evicted when it has not read for this time. The kernel's buffers hide the progress of a slow reader for seconds. */
 const STALL_MS = 5000;
 /** The stall time while the process is so full that it refuses writes. */
@@ -52,8 +49,7 @@ export class MemoryPressure {
   check(): void {
     const { process, server } = this;
     if (this.evictsClients) this.readers.observe();
-    const sharedBytes =
-      process.limitBytes - (server.ports.administration === null ? 0 : MEMBER_PROCESS_BYTES);
+    const sharedBytes = process.limitBytes - (server.ports.administration?.reservedBytes ?? 0);
     const pressureBytes = (sharedBytes * PRESSURE_SHARE) / server.config.values['memory-limit-divisor'];
     if (process.isFull || process.residentBytes > pressureBytes) this.relieveProcess();
     this.fullSinceMs = process.isFull ? Math.min(this.fullSinceMs, server.steadyNowMs) : Infinity;

@@ -3,10 +3,12 @@
  * election if the group needs a master.
  */
 import { hasOrHadId, type VoterStatus } from '../voter-status.js';
-import { defeat, type ElectionLoss, type Outcome } from '../candidacy.js';
+import { defeat } from '../candidacy.js';
+import type { ElectionLoss, Outcome } from '../election-outcome.js';
 import { compareHistories } from '../history-position.js';
-import type { MachineView, CampaignBlocker, PreVoteTally } from '../election-policy.js';
-import type { TimedFacts, Step } from '../state-machine-types.js';
+import type { CampaignBlocker, PreVoteTally, Step } from '../election-policy.js';
+import type { MachineView } from '../machine-view.js';
+import type { TimedFacts } from '../server-facts.js';
 import { decideElection, type ElectionRefusal } from '../election-rule.js';
 import { compareTerms, termAfter } from '../term.js';
 import { RETRY_MS } from '../timeouts.js';

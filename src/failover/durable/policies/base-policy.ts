@@ -1,14 +1,16 @@
 /** The choices that at least two of the three policies share. */
 import type { VoterStatus } from '../voter-status.js';
-import type { ElectionLoss } from '../candidacy.js';
+import type { ElectionLoss } from '../election-outcome.js';
 import { masterBeyondUpstream } from '../master-acceptance-rules.js';
 import { formatAddress, type GroupRecord, type MemberAddress } from '../membership-record.js';
-import type { Campaign, MachineView, CampaignTrigger, Policy } from '../election-policy.js';
+import type { Campaign, CampaignTrigger, Policy, Step } from '../election-policy.js';
 import type { PollResponse } from '../member-poll.js';
-import type { CampaignRequest, TimedFacts, ReplicaLink, ServerFacts, Step } from '../state-machine-types.js';
+import type { CampaignRequest } from '../state-machine-types.js';
+import type { TimedFacts, ReplicaLink, ServerFacts } from '../server-facts.js';
 import { RETRY_MS } from '../timeouts.js';
 import { IncumbentCampaign, RequestedCampaign } from './campaigns.js';
 import { VOTER_POLICY } from './voter-policy.js';
+import type { MachineView } from '../machine-view.js';
 
 export abstract class BasePolicy implements Policy {
   readonly pollIntervalMs: number = RETRY_MS;

@@ -1,11 +1,13 @@
 /** The campaigns that all policies use: that of a requested promotion, and that of a master. */
 import { hasOrHadId, type VoterStatus } from '../voter-status.js';
-import { defeat, type ElectionLoss, type Outcome } from '../candidacy.js';
+import { defeat } from '../candidacy.js';
+import type { ElectionLoss, Outcome } from '../election-outcome.js';
 import { savingDelayMs } from '../disk-latency.js';
 import { membershipsOf, type GroupRecord } from '../membership-record.js';
-import type { Campaign, MachineView, CampaignBlocker, PreVoteTally } from '../election-policy.js';
+import type { Campaign, CampaignBlocker, PreVoteTally, Step } from '../election-policy.js';
+import type { MachineView } from '../machine-view.js';
 import { membersNeeded } from '../quorum.js';
-import type { TimedFacts, Step } from '../state-machine-types.js';
+import type { TimedFacts } from '../server-facts.js';
 import { lacksWorkingDisks, type ElectionRefusal } from '../election-rule.js';
 import { compareTerms, NO_TERM } from '../term.js';
 

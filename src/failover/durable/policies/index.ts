@@ -1,6 +1,7 @@
 /** Chooses the policy of a server. CONFIG SET can change the choice between two events. */
-import type { MachineView, Policy } from '../election-policy.js';
-import type { ServerFacts } from '../state-machine-types.js';
+import type { Policy } from '../election-policy.js';
+import type { MachineView } from '../machine-view.js';
+import type { ServerFacts } from '../server-facts.js';
 import { SentinelDirectedPolicy } from './sentinel-directed-policy.js';
 import { SelfElectingPolicy } from './self-electing-policy.js';
 import { ShardPolicy } from './shard-policy.js';

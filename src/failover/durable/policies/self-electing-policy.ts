@@ -5,16 +5,17 @@
  */
 import { nextProbeMs } from '../../detection/early-failure-detection.js';
 import { isSameAddress } from '../addresses.js';
-import type { ElectionLoss } from '../candidacy.js';
+import type { ElectionLoss } from '../election-outcome.js';
 import { follow } from '../master-acceptance-rules.js';
 import { allMembers, type GroupRecord, type MemberAddress } from '../membership-record.js';
-import type { Campaign, MachineView, CampaignTrigger, PreVoteTally } from '../election-policy.js';
+import type { Campaign, CampaignTrigger, PreVoteTally, Step } from '../election-policy.js';
 import type { MemberPoll } from '../member-poll.js';
-import type { TimedFacts, ReplicaLink, ServerFacts, Step } from '../state-machine-types.js';
+import type { TimedFacts, ReplicaLink, ServerFacts } from '../server-facts.js';
 import { lacksResponses, type ElectionRefusal } from '../election-rule.js';
 import { compareTerms, NO_TERM } from '../term.js';
 import { QUICK_POLL_MS, SKEW_MS } from '../timeouts.js';
 import { BasePolicy } from './base-policy.js';
+import type { MachineView } from '../machine-view.js';
 import { haveLostMaster, isMachineSilent } from './campaigns.js';
 import { isMasterGone, AutonomousCampaign, type PollOutcome } from './autonomous-campaign.js';
 

@@ -4,16 +4,18 @@
  */
 import { addressesOf, isSameAddress } from '../addresses.js';
 import { hasOrHadId, type VoterStatus } from '../voter-status.js';
-import { defeat, type ElectionLoss } from '../candidacy.js';
+import { defeat } from '../candidacy.js';
+import type { ElectionLoss } from '../election-outcome.js';
 import { follow, type FollowingRefusal } from '../master-acceptance-rules.js';
 import { allMembers, formatAddress, type MemberAddress } from '../membership-record.js';
 import { compareHistories } from '../history-position.js';
-import type { Campaign, MachineView, PreVoteTally } from '../election-policy.js';
+import type { Campaign, PreVoteTally, Step } from '../election-policy.js';
 import type { PollResponse, MemberPoll } from '../member-poll.js';
-import type { TimedFacts, Step } from '../state-machine-types.js';
+import type { TimedFacts } from '../server-facts.js';
 import type { ElectionRefusal } from '../election-rule.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from '../term.js';
 import { BasePolicy } from './base-policy.js';
+import type { MachineView } from '../machine-view.js';
 import { MASTER_IN_CONTACT } from './campaigns.js';
 import { hasFoundMaster, isMasterGone, AutonomousCampaign, type PollOutcome } from './autonomous-campaign.js';
 

@@ -2,11 +2,13 @@
  * The policy of the servers of a shard without `cluster-shard-elections`. The cluster decides when they campaign and whom they follow,
  * because a master needs the cluster's votes for its slots.
  */
-import { defeat, type ElectionLoss } from '../candidacy.js';
+import { defeat } from '../candidacy.js';
+import type { ElectionLoss } from '../election-outcome.js';
 import type { GroupRecord } from '../membership-record.js';
-import type { Campaign, CampaignBlocker, PreVoteTally } from '../election-policy.js';
+import type { Campaign, CampaignBlocker, PreVoteTally, Step } from '../election-policy.js';
 import type { MemberPoll } from '../member-poll.js';
-import type { CampaignRequest, TimedFacts, Step } from '../state-machine-types.js';
+import type { CampaignRequest } from '../state-machine-types.js';
+import type { TimedFacts } from '../server-facts.js';
 import type { ElectionRefusal } from '../election-rule.js';
 import { BasePolicy } from './base-policy.js';
 import {

@@ -1,10 +1,10 @@
 /** Chooses between declared and guessed voters. The record decides that, so all masters of a group have the same rule. */
 import { bestAddress, hasAddress, isSameAddress, listedAddresses } from '../addresses.js';
 import type { VoterStatus } from '../voter-status.js';
-import type { ElectionWin } from '../candidacy.js';
+import type { ElectionWin } from '../election-outcome.js';
 import type { GroupMember, GroupRecord } from '../membership-record.js';
 import type { VoterPolicy } from '../membership-change.js';
-import type { ServerFacts } from '../state-machine-types.js';
+import type { ServerFacts } from '../server-facts.js';
 import type { MemberId } from '../term.js';
 import { declaredVoters } from './declared-voters.js';
 import { guessedVoters, NO_HINTS, type PeerHints } from './inferred-voters.js';

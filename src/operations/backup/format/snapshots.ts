@@ -2,7 +2,7 @@
 import { Crc64 } from '../../../data/rdb/crc64.js';
 import { BackupError } from '../errors.js';
 import { readAll, type BackupLocation } from '../backup-location.js';
-import { walkPart } from '../restoring/dataset.js';
+import { walkPart } from './snapshot-walk.js';
 import { RestoreError } from '../restoring/errors.js';
 import { corrupt, encodeDocument, readDocument } from './documents.js';
 import { decrypted } from './encryption.js';

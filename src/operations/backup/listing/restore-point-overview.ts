@@ -21,7 +21,7 @@ import {
 import type { Manifest, Mark, RestoreMark, Silence, SlotRanges, ArchiveContents } from '../format/types.js';
 import { inParallel } from '../../../base/platform/concurrent-map.js';
 import type { BackupLocation } from '../backup-location.js';
-import { walkPart } from '../restoring/dataset.js';
+import { walkPart } from '../format/snapshot-walk.js';
 import { RestoreError } from '../restoring/errors.js';
 import { slotSetOf } from '../slot-owners.js';
 

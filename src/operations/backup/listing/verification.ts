@@ -11,7 +11,7 @@ import { readSnapshot, readStoredSnapshot, type StoredSnapshot } from '../format
 import { inParallel } from '../../../base/platform/concurrent-map.js';
 import type { BackupLocation } from '../backup-location.js';
 import { replay } from '../restoring/archive-source.js';
-import { walkPart } from '../restoring/dataset.js';
+import { walkPart } from '../format/snapshot-walk.js';
 import { RestoreError } from '../restoring/errors.js';
 import { decode } from '../restoring/target-checks.js';
 import type { Overview } from './restore-point-overview.js';

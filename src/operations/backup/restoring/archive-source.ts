@@ -28,7 +28,8 @@ import { formatSlots } from '../listing/datasets.js';
 import { isSameDeployment } from '../location-ownership.js';
 import type { BackupLocation } from '../backup-location.js';
 import { slotSetOf, storedRanges } from '../slot-owners.js';
-import type { Dataset, DatasetPart, Source } from './dataset.js';
+import type { Dataset, Source } from './dataset.js';
+import type { DatasetPart } from '../format/snapshot-walk.js';
 import { RestoreError } from './errors.js';
 import type { ReplayServer } from './replay-server.js';
 

@@ -4,7 +4,8 @@ import { overlap, type Loss } from '../format/dataset-lineage.js';
 import { describeLost, lossWarning, optionsFor } from '../listing/datasets.js';
 import { formatRestorePoint } from '../listing/restore-point-overview.js';
 import { slotSetOf, storedRanges } from '../slot-owners.js';
-import type { Contents, Dataset } from './dataset.js';
+import type { Dataset } from './dataset.js';
+import type { Contents } from '../format/snapshot-walk.js';
 import { RestoreError } from './errors.js';
 import type { RestoreObserver, RestoreRequest } from './request.js';
 

@@ -8,7 +8,7 @@ import { CommandWriter } from '../../../base/resp/command-writer.js';
 import { slotOfRange } from '../../../base/resp/key-slot.js';
 import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import { versionOf, type ValueConversion } from '../../../engine/persistence/rdb/value-conversion.js';
-import type { Visitor } from './dataset.js';
+import type { Visitor } from '../format/snapshot-walk.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { withinLimit } from './oversized-arguments.js';
 import type { TargetLink } from './target-link.js';

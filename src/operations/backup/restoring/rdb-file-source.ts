@@ -8,7 +8,8 @@ import { isSystemError, systemErrorText } from '../../../base/platform/system-er
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { BytesMap } from '../../../base/resp/bytes-map.js';
 import { SLOT_COUNT, slotOfRange } from '../../../base/resp/key-slot.js';
-import { walkPart, type DatasetPart, type Source } from './dataset.js';
+import type { Source } from './dataset.js';
+import { walkPart, type DatasetPart } from '../format/snapshot-walk.js';
 import { RestoreError } from './errors.js';
 
 /** The search for duplicate keys rereads the files for each batch of this many keys, which bounds its memory. */

@@ -25,11 +25,11 @@ import { DEFAULT_RDB_VERSION, Opcode, type WritableRdbVersion } from '../../../d
 import { MAGIC_BYTES, parseMagic } from '../../../data/rdb/magic.js';
 import { RdbOutput } from '../../../data/rdb/output.js';
 import { requestOf } from '../../../base/resp/command-writer.js';
-import { Scripting } from '../../../engine/scripting/scripting.js';
 import { Server } from '../../../engine/server/server.js';
 import { RestoreError } from './errors.js';
 import { UndecodableValues } from './undecodable-values.js';
 import { replayedCommands } from './replayable-commands.js';
+import { installScripting } from '../../../engine/scripting/install-scripting.js';
 
 /** A generous number of databases, because a backup does not record the `databases` of its server. */
 const DATABASES = 1024;
@@ -70,7 +70,7 @@ export class ReplayServer {
     const log: Logger = { debug: skip, verbose: skip, notice: skip, warning, isEnabled: () => false };
     this.server = new Server({ platform, config, log, mode: 'standalone' });
     this.server.commands.register(replayedCommands);
-    new Scripting(this.server);
+    installScripting(this.server);
     this.persistence = new Persistence(this.server);
     this.replay = new Replay(this.server);
   }

@@ -1,7 +1,8 @@
 /** The input and the result of a restore, whatever its target. */
 import type { SlotSet } from '../../../cluster/view/slots.js';
 import type { AccessReport } from './acl-and-config-plan.js';
-import type { Contents, Source } from './dataset.js';
+import type { Source } from './dataset.js';
+import type { Contents } from '../format/snapshot-walk.js';
 
 export interface RestoreRequest {
   readonly source: Source;

@@ -12,7 +12,8 @@ import { formatRestorePoint } from '../listing/restore-point-overview.js';
 import { findMasters } from '../taking/source-masters.js';
 import { storedRanges } from '../slot-owners.js';
 import { RestoreRetries, closing } from './restore-retries.js';
-import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
+import { asChecked, type Dataset } from './dataset.js';
+import { Contents, walk, type Selection } from '../format/snapshot-walk.js';
 import { lossToRepair, lostSlots } from './data-loss-check.js';
 import {
   TargetMasters,

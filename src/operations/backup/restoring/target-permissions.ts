@@ -3,7 +3,8 @@ import { quoteBytes } from '../../../base/resp/ascii.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import type { Args } from '../taking/source-connections.js';
 import { MARKER_KEY } from '../format/incomplete-restore-marker.js';
-import { walk, type Dataset, type Selection } from './dataset.js';
+import type { Dataset } from './dataset.js';
+import { walk, type Selection } from '../format/snapshot-walk.js';
 import type { Master, TargetMasters } from './target-masters.js';
 import { textOf, type TargetLink } from './target-link.js';
 

@@ -1,5 +1,5 @@
 /** Tries everything that a rollback will need, before it deletes any data of the source. Changes nothing. */
-import { walk } from '../../backup/restoring/dataset.js';
+import { walk } from '../../backup/format/snapshot-walk.js';
 import { checkMaster, checkMemory, TargetRequirements } from '../../backup/restoring/target-checks.js';
 import type { MigrationContext } from '../context.js';
 import {

@@ -12,7 +12,7 @@ import { FAILURE_EVENTS, type Step } from './outages.js';
 const MAX_LOCAL_STEPS = 2000;
 const MAX_PROCESSES = 2000;
 /** The margin after a process's start. INFO rounds the uptime to seconds, and a process needs some time for its first connections. */
-const START_MS = 3000;
+const FIRST_CONNECTIONS_MS = 3000;
 
 const ADDRESS = /(?:\[[\da-f:]+\]|[\w.-]+):\d+/g;
 const NODE_ID = /\b[0-9a-f]{40}\b/g;
@@ -125,7 +125,7 @@ function withLastContact(step: Step, observer: Reading | null): Step {
   if (!FAILURE_EVENTS.includes(step.event)) return { ...step, startedMs };
   const silentMs = step.silentMs ?? (step.event === 'suspected' ? timeoutOf(observer, step.name) : undefined);
   const heardMs = step.timeMs - (silentMs ?? 0);
-  const hasHeard = step.event !== 'confirmed' && heardMs > (startedMs ?? Infinity) + START_MS;
+  const hasHeard = step.event !== 'confirmed' && heardMs > (startedMs ?? Infinity) + FIRST_CONNECTIONS_MS;
   return { ...step, silentMs, startedMs, heardMs: hasHeard ? heardMs : undefined };
 }
 

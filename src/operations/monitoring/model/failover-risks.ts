@@ -9,7 +9,7 @@ import { fileProblem, followersOf, linkCheck, type Election } from './election-o
 import type { Doubt } from './doubt.js';
 import type { Fact } from './facts/observed-fact.js';
 import { isGettingData } from './replica-ranking-inputs.js';
-import { causedByFaulty, causedByInstance, type FindingRef } from './rules/rule.js';
+import { causedByFaulty, causedByInstance, type FindingRef } from './rules/finding-references.js';
 import { electsByItself, settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
 import { keyCount, lacksReplicas, replicasNeededBy, writeBlockerOf } from './write-availability.js';
 

@@ -19,7 +19,7 @@ import {
   type Risk,
 } from './failover-risks.js';
 import { lagOf } from './replica-ranking-inputs.js';
-import { causedByFaulty, causedByInstance } from './rules/rule.js';
+import { causedByFaulty, causedByInstance } from './rules/finding-references.js';
 import { sentinelElection } from './sentinel-election-prediction.js';
 import { splitBrain } from './split-brain.js';
 import type { Verdict } from './status.js';

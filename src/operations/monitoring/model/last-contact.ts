@@ -4,11 +4,11 @@ import { numberIn } from '../../../client/printable-text.js';
 import type { InstanceResponse, Reading } from '../reading/instance-responses.js';
 
 /** The margin after a process's start. INFO rounds the uptime to seconds, and is not read at the same time as the view. */
-const START_MS = 2000;
+const UPTIME_ERROR_MS = 2000;
 
 /** Whether a time on the monotonic clock is after the start of the process that has responded. */
 export function isAfterStart({ info, atMs }: InstanceResponse, timeMs: number): boolean {
-  return timeMs > atMs - 1000 * (numberIn(info, 'uptime_in_seconds') ?? 0) + START_MS;
+  return timeMs > atMs - 1000 * (numberIn(info, 'uptime_in_seconds') ?? 0) + UPTIME_ERROR_MS;
 }
 
 /** @param contactsMs the wall-clock times at which voters have really heard the instance */

@@ -1,6 +1,7 @@
 /** Makes the findings from what the rules have found, and one cause of a finding and of all that only follow from it. Pure. */
 import { joinedSentences } from '../../../base/text/format.js';
-import { concernedBy, matches, type FindingRef, type Observation } from './rules/rule.js';
+import { concernedBy, matches, type Observation } from './rules/rule.js';
+import type { FindingRef } from './rules/finding-references.js';
 import { FINDING_CODES, SEVERITIES, type Cause, type Finding, type FindingCode } from './status.js';
 
 /** An observation that follows from no other one. It has the severity of its gravest effect, and the codes of all. */

@@ -7,7 +7,7 @@ import { advice, type Step } from './advice/step.js';
 import { holdAt } from './data-loss-guard-status.js';
 import { acceptsWrites } from './facts/observed-fact.js';
 import type { Risk } from './failover-risks.js';
-import { effectsAt, failoverEffects } from './rules/rule.js';
+import { effectsAt, failoverEffects } from './rules/finding-references.js';
 import { isWatched, viewOf, watchersOf } from './sentinel-views.js';
 import type { Group, Server } from './topology.js';
 import { lacksReplicas } from './write-availability.js';

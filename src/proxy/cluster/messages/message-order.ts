@@ -6,7 +6,8 @@
  * All messages wait for a shard that has lost slots, or is down for so long that PUBLISH goes to another one. A message for a slot
  * waits for all other feeds when its node has a new epoch, has gained slots or imports this one, or when the map has another owner.
  */
-import { exceedsLimits, type ProxyContext } from '../../context.js';
+import type { ProxyContext } from '../../context.js';
+import { exceedsLimits } from '../../resources.js';
 import type { Rank } from '../../messages/pubsub-backlog-position.js';
 import { Fifo } from '../order/fifo.js';
 import type { ReplyOrder } from '../order/reply-order.js';

@@ -22,8 +22,8 @@ export class OperatedGroup extends ShardedGroup {
     const names = plan.site!.memoryBytes.map((_, index) => machineName(index + 1));
     super(scene, world, plan, names);
     this.acceptedLosses = new AcceptedLosses(scene, this.slotOwners);
-    scene.on('turn', ({ name }, { replication: { history, role } }) =>
-      this.progress.set(name, history.offset + (role === null ? 0.5 : 0)),
+    scene.on('turn', ({ name }, { replication: { history, asReplica } }) =>
+      this.progress.set(name, history.offset + (asReplica === null ? 0.5 : 0)),
     );
     scene.on('files-lost', (name, which) => which === 'all' && this.progress.delete(name));
     scene.on('loss-accepted', () => (this.isBeyondGuarantees = true));

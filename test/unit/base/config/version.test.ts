@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { TestServer, type TestClient } from '../../../support/test-server.js';
+import { installScripting } from '../../../../src/engine/scripting/install-scripting.js';
 
 const LIBRARY = "#!lua name=l\nredis.register_function('version', function() return redis.REDIS_VERSION end)";
 
 function connect(directives: Record<string, string> = {}): TestClient {
   const started = new TestServer(directives);
-  new Scripting(started.server);
+  installScripting(started.server);
   const client = started.connect();
   client.call('function', 'load', LIBRARY);
   return client;

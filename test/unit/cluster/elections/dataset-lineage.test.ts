@@ -177,7 +177,7 @@ describe('a replica that has deleted its dataset for a snapshot', () => {
     cluster.virtualWorld.network.cut('m1', 'r1-1');
     cluster.call('m1', 'SET', '{b}large', 'x'.repeat(100_000));
     // The replica has noticed the break. Loading the next snapshot takes ten seconds.
-    cluster.until(() => cluster.cluster('r1-1').replication.role?.link.isUp === false);
+    cluster.until(() => cluster.cluster('r1-1').replication.asReplica?.link.isUp === false);
     cluster.call('r1-1', 'CONFIG', 'SET', 'key-load-delay', 50_000);
     cluster.heal();
     const { lineage, actions } = cluster.cluster('r1-1');

@@ -21,7 +21,7 @@ describe('a manual failover', () => {
     const cluster = ClusterWorld.of(3, 1);
     for (let round = 0; round < 4; round++) {
       const [from, to] = round % 2 === 0 ? ['m1', 'r1-1'] : ['r1-1', 'm1'];
-      cluster.until(() => cluster.cluster(to).replication.role?.link.isUp === true);
+      cluster.until(() => cluster.cluster(to).replication.asReplica?.link.isUp === true);
       cluster.cluster(to).actions.failOver('coordinated');
       cluster.until(() => cluster.claimants(0).includes(to), 1000);
       cluster.until(() => !cluster.cluster(from).view.myself.isMaster, 1000);

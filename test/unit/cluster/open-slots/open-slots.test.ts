@@ -45,7 +45,7 @@ describe('an open slot', () => {
     world.kill('r1-1');
     expect(world.call('m1', 'DEBUG', 'CHANGE-REPL-ID')).toBe('OK');
     world.restart('r1-1');
-    world.until(() => world.service('r1-1').replication.role?.link.isUp === true);
+    world.until(() => world.service('r1-1').replication.asReplica?.link.isUp === true);
     expect(world.call('m1', 'INFO', 'stats')).toContain('sync_full:2');
     halfMove(world).advance(3000);
     world.kill('m1');

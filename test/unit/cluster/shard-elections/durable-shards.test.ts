@@ -234,7 +234,7 @@ describe('a shard of two', () => {
     world.until(() => world.cluster('r1-1').view.myself.isMaster, 5000);
     world.member('m1').replaceMachine();
     world.restart('m1');
-    world.until(() => world.service('m1').replication.role?.link.isUp === true, 10_000);
+    world.until(() => world.service('m1').replication.asReplica?.link.isUp === true, 10_000);
     world.untilReady(10_000);
     expect(world.call('r1-1', 'INCR', KEY)).toBe(2);
   });

@@ -1,10 +1,10 @@
 /** The faults of Redis 7.2 that Redis 8.8 and Valkey 9.1 have fixed, where the differential tests do not reach them. */
 import { describe, expect, it } from 'vitest';
 import { LOAD_EVICTABLE } from '../../../../src/base/resp/well-known-names.js';
-import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { startPair } from '../../../support/replication-world.js';
 import type { TestReply } from '../../../support/resp.js';
 import { TestServer } from '../../../support/test-server.js';
+import { installScripting } from '../../../../src/engine/scripting/install-scripting.js';
 
 type Caller = { call(...words: string[]): TestReply };
 
@@ -80,7 +80,7 @@ describe('SORT with STORE', () => {
 describe('the cache of scripts', () => {
   it('evicts scripts of EVAL that are not used, and keeps those of SCRIPT LOAD', () => {
     const server = new TestServer({ maxmemory: '32mb' });
-    new Scripting(server.server);
+    installScripting(server.server);
     const client = server.connect();
     const shaOf = (source: string): string =>
       client.call('EVAL', 'return redis.sha1hex(ARGV[1])', 0, source) as string;
@@ -102,7 +102,7 @@ describe('the cache of scripts', () => {
 
   it('keeps fewer than 500 scripts of EVAL if they would exceed their share of maxmemory, also those that a proxy loads', () => {
     const server = new TestServer({ maxmemory: '32mb' });
-    new Scripting(server.server);
+    installScripting(server.server);
     const client = server.connect();
     for (let i = 0; i < 100; i++)
       client.call('SCRIPT', LOAD_EVICTABLE, `return ${i} --${'x'.repeat(200_000)}`);
@@ -132,7 +132,7 @@ it('a float may be hexadecimal', () => {
 
 it('XREAD with BLOCK and WAITAOF reply at once in a script', () => {
   const { master } = startPair();
-  new Scripting(master.server);
+  installScripting(master.server);
   expect(master.call('EVAL', "return redis.call('XREAD', 'BLOCK', 0, 'STREAMS', 's', '$')", 0)).toBeNull();
   expect(master.call('EVAL', "return redis.call('WAITAOF', 0, 5, 0)", 0)).toEqual([0, 0]);
 });

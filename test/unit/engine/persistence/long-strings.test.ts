@@ -7,12 +7,12 @@ import { DEFAULT_ENCODING_LIMITS } from '../../../../src/data/keyspace/encoding-
 import { RdbReader } from '../../../../src/engine/persistence/rdb/reader.js';
 import { requestOf } from '../../../../src/base/resp/command-writer.js';
 import { MAX_STRING_BYTES, MAX_VALUE_BYTES } from '../../../../src/base/resp/string-limits.js';
-import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { stringCommands } from '../../../../src/data/value-types/string/type.js';
 import { errorReply } from '../../../support/resp.js';
 import { TestServer, type TestClient } from '../../../support/test-server.js';
 import { valueAfter, valueOf } from './rdb/plain.js';
 import { RecordingSink } from './rdb/snapshot-bytes.js';
+import { installScripting } from '../../../../src/engine/scripting/install-scripting.js';
 
 const MIB = 1024 * 1024;
 const TOO_LONG = errorReply('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
@@ -31,7 +31,7 @@ function sendSet(client: TestClient, key: string, valueBytes: number): void {
 describe('a value longer than any JavaScript string', () => {
   it("commands can create a value of up to Redis's limit and use it", () => {
     const server = new TestServer();
-    new Scripting(server.server);
+    installScripting(server.server);
     const client = server.connect();
     expect(client.call('SETBIT', 'bits', 4294967295, 1)).toBe(0);
     expect(client.call('SETBIT', 'bits', 4294967296, 1)).toEqual(OUT_OF_RANGE);

@@ -1,12 +1,12 @@
 /** An exception of a command that a script calls ends the script. It is a bug of the server, and no error of Lua. */
 import { beforeEach, expect, test } from 'vitest';
-import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { TestServer } from '../../../support/test-server.js';
+import { installScripting } from '../../../../src/engine/scripting/install-scripting.js';
 
 let server: TestServer;
 beforeEach(() => {
   server = new TestServer({ 'busy-reply-threshold': '1' });
-  new Scripting(server.server);
+  installScripting(server.server);
   server.server.commands.register([
     {
       name: 'crash',

@@ -1,15 +1,16 @@
 /** EVAL, EVALSHA and SCRIPT: results, permissions, propagation, client tracking, and scripts that take long. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Scripting } from '../../../../src/engine/scripting/scripting.js';
+import type { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { errorReply } from '../../../support/resp.js';
 import { TestServer, type TestClient } from '../../../support/test-server.js';
+import { installScripting } from '../../../../src/engine/scripting/install-scripting.js';
 
 let server: TestServer;
 let client: TestClient;
 let scripting: Scripting;
 beforeEach(() => {
   server = new TestServer({ 'busy-reply-threshold': '1' });
-  scripting = new Scripting(server.server);
+  scripting = installScripting(server.server);
   client = server.connect();
 });
 

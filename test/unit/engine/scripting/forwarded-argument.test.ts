@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { findArgumentReads } from '../../../../src/engine/scripting/argument-usage-analysis.js';
 import { ForwardedArgument } from '../../../../src/engine/scripting/forwarded-argument.js';
-import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { TestServer, type TestClient } from '../../../support/test-server.js';
+import { installScripting } from '../../../../src/engine/scripting/install-scripting.js';
 
 const FIRST = 'a\xff'.repeat(50_000);
 const SECOND = 'b\r\n'.repeat(40_000);
@@ -12,7 +12,7 @@ let server: TestServer;
 let client: TestClient;
 beforeEach(() => {
   server = new TestServer({ 'busy-reply-threshold': '1' });
-  new Scripting(server.server);
+  installScripting(server.server);
   client = server.connect();
 });
 afterEach(() => vi.restoreAllMocks());

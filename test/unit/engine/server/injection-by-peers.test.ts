@@ -6,12 +6,12 @@ import { DIRECTIVES } from '../../../../src/base/config/directives/index.js';
 import { ServerConfig } from '../../../../src/base/config/server-config.js';
 import { isNumericAddress } from '../../../../src/base/platform/ip-address.js';
 import { quoteBytes } from '../../../../src/base/resp/ascii.js';
-import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { ReplicationWorld, startPair } from '../../../support/replication-world.js';
 import { errorReply } from '../../../support/resp.js';
 import { MASTER_NAME, SentinelWorld } from '../../../support/sentinel-world.js';
 import { TestServer } from '../../../support/test-server.js';
 import { FakeProcess, MemoryDisk } from '../../base/config/memory-disk.js';
+import { installScripting } from '../../../../src/engine/scripting/install-scripting.js';
 
 const TEXTS = ['a\nhz 11', 'a\rb', 'a b', 'a"b', "a'b", 'a\0b', 'a)', '\xff'];
 const FORGED = 'x\r\nforged:1';
@@ -85,7 +85,7 @@ describe('a data server', () => {
 
   test('counts the error codes of scripts under harmless names, and only so many', () => {
     const server = new TestServer();
-    new Scripting(server.server);
+    installScripting(server.server);
     const client = server.connect();
     const codes = ['A\n#:', 'B'.repeat(32), ...Array.from({ length: 200 }, (_, index) => `C${index}`)];
     for (const code of codes) client.call('eval', 'return {err = ARGV[1]}', 0, `${code} text`);

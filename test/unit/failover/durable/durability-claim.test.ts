@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { DurabilityClaims } from '../../../../src/failover/durable/durability-claim.js';
 import { StateSaveTracker } from '../../../../src/failover/durable/state-save-tracker.js';
-import type { LogFacts } from '../../../../src/failover/durable/state-machine-types.js';
+import type { LogFacts } from '../../../../src/failover/durable/server-facts.js';
 import { NO_TERM } from '../../../../src/failover/durable/term.js';
 
 const LOG: LogFacts = {

@@ -2,11 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { formatVoterStatus, type VoterStatus } from '../../../../src/failover/durable/voter-status.js';
 import type { GroupRecord } from '../../../../src/failover/durable/membership-record.js';
-import type {
-  PollResult,
-  ReplicaLink,
-  StartupState,
-} from '../../../../src/failover/durable/state-machine-types.js';
+import type { StartupState, PollResult } from '../../../../src/failover/durable/state-machine-types.js';
+import type { ReplicaLink } from '../../../../src/failover/durable/server-facts.js';
 import { STALL_MS } from '../../../../src/failover/durable/timeouts.js';
 import { responseOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
 import { memberId } from '../../../support/durable-world.js';

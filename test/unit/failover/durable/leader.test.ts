@@ -4,7 +4,8 @@ import type { VoterStatus } from '../../../../src/failover/durable/voter-status.
 import type { GroupRecord } from '../../../../src/failover/durable/membership-record.js';
 import { Leader } from '../../../../src/failover/durable/leader.js';
 import { Poller } from '../../../../src/failover/durable/member-poll.js';
-import type { ReplicaLink, ServerFacts, Step } from '../../../../src/failover/durable/state-machine-types.js';
+import type { Step } from '../../../../src/failover/durable/election-policy.js';
+import type { ReplicaLink, ServerFacts } from '../../../../src/failover/durable/server-facts.js';
 import { REPLICA_SILENCE_MS } from '../../../../src/failover/durable/timeouts.js';
 import { responseOf, DrivenMachine } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';

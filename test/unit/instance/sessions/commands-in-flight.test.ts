@@ -389,7 +389,7 @@ it('the proxy stays with the successor of a hand-over whose election is slow', (
   world.pause('sentinel-1');
   world.virtualWorld.host(REPLICA).disk.syncLatency = 150;
   world.send(MASTER, ['FAILOVER'], () => undefined);
-  expect(world.until(() => world.service(REPLICA).replication.role === null)).toBeGreaterThan(200);
+  expect(world.until(() => world.service(REPLICA).replication.asReplica === null)).toBeGreaterThan(200);
   world.pause(MASTER);
   expect(world.until(() => proxy.master?.host === world.address(REPLICA))).toBeLessThan(50);
 });

@@ -138,7 +138,7 @@ test('a script that is merely in flight while two masters hang in turn gets its 
   world.pause('server-1');
   const replies = send(['EVAL', "return redis.call('INCR', 'n')", '0']);
   world.untilPublished('+promoted-slave');
-  world.pause(SERVERS.slice(1).find((name) => world.service(name).replication.role === null)!);
+  world.pause(SERVERS.slice(1).find((name) => world.service(name).replication.asReplica === null)!);
   group.untilAnswered();
   expect(replies).toEqual([1]);
 });

@@ -26,7 +26,7 @@ function failedOver(directives: readonly string[], commands: readonly string[], 
 }
 
 function untilLinked(group: SentinelWorld, name = 'server-1'): void {
-  group.until(() => group.service(name).replication.role?.link.isUp === true, 20_000);
+  group.until(() => group.service(name).replication.asReplica?.link.isUp === true, 20_000);
 }
 
 function demote(group: SentinelWorld): void {
@@ -93,7 +93,7 @@ test.each([
 test('the tail is saved if the server gets save points during the transfer', () => {
   const group = failedOver(['save ""', 'rdb-key-save-delay 500000', 'repl-diskless-load swapdb'], ['INCR a']);
   demote(group);
-  group.until(() => group.service('server-1').replication.role?.link.stateName === 'sync', 20_000);
+  group.until(() => group.service('server-1').replication.asReplica?.link.stateName === 'sync', 20_000);
   expect(group.call('server-1', 'CONFIG', 'SET', 'save', '3600 1')).toBe('OK');
   untilLinked(group);
   expect(savedFiles(group)).toEqual([['rewound-writes-1', encoded('SELECT 0', 'INCR a')]]);

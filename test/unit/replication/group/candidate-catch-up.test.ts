@@ -61,11 +61,11 @@ describe('if only a replica with priority 0 has the last write', () => {
       const { replication, server } = group.service('c');
       const historyBefore = replication.group.history;
       group.call('b', 'CONFIG', 'SET', 'rdb-key-save-delay', 500_000);
-      group.untilHolds(() => replication.role?.link.stateName === 'sync');
+      group.untilHolds(() => replication.asReplica?.link.stateName === 'sync');
       group.advance(100);
       group.pause('b');
       group.advance(15_000);
-      expect(replication.role?.link.isCatchingUp).toBe(false);
+      expect(replication.asReplica?.link.isCatchingUp).toBe(false);
       expect(server.keyspace.databases[0].exists('first')).toBe(true);
       expect(replication.group.history).toEqual(historyBefore);
       group.resume('b');

@@ -328,7 +328,7 @@ describe('A durable group', () => {
   it('has members that find the master behind another replica', () => {
     const group = new Group(['a', 'b', 'c']);
     group.point('c', 'b');
-    group.untilHolds(() => group.service('c').replication.role?.link.host === group.address('a'));
+    group.untilHolds(() => group.service('c').replication.asReplica?.link.host === group.address('a'));
     group.untilUp('c');
     group.untilMembers('a', 3);
   });

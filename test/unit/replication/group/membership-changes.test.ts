@@ -222,7 +222,7 @@ it('a new server leaves another replica when the name that has led there leads t
   group.addReplica('c', 'b');
   group.call('c', 'REPLICAOF', 'master.example', 6379);
   group.advance(3000);
-  const { link } = group.member('c').dataService!.replication.role!;
+  const { link } = group.member('c').dataService!.replication.asReplica!;
   const { applier } = link;
   group.advance(3000);
   expect(link.isUp && link.applier === applier).toBe(true);

@@ -62,7 +62,7 @@ it('a new master answers no read in the turn of its promotion without asking its
   const client = group.client('b', replies);
   for (const command of ['REPLICAOF NO ONE', 'GET key'])
     client.send(command.split(' '), (reply) => replies.push(reply));
-  group.until(() => group.service('b').replication.role === null);
+  group.until(() => group.service('b').replication.asReplica === null);
   group.advance(300);
   expect(replies).not.toContain('value');
 });
@@ -85,7 +85,7 @@ it('a master does not count a replica as connected that cannot become a member',
 
 it('a replica gives up a handshake that has gone silent, when its master announces itself', () => {
   const group = new Group(ABC, ['durable-election-timeout 1000']);
-  const link = (): string => group.service('b').replication.role!.link.stateName;
+  const link = (): string => group.service('b').replication.asReplica!.link.stateName;
   const { network } = group.virtualWorld;
   group.pause('a');
   network.cut('b', 'a');

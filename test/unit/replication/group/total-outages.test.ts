@@ -258,7 +258,7 @@ describe('a master that dies while the third member joins', () => {
       const group = new Group(['a', 'b'], ALWAYS);
       group.untilWrites('a');
       group.addReplica('c', 'a');
-      group.until(() => group.service('c').replication.role?.link.isUp === true);
+      group.until(() => group.service('c').replication.asReplica?.link.isUp === true);
       group.advance(afterMs);
       group.losePower('a');
       if (group.call('b', 'REPLICAOF', 'NO', 'ONE') === 'OK') group.point('c', 'b');

@@ -181,7 +181,7 @@ describe('a durable master that shuts down', () => {
     const group = startGroup(MODES.durable);
     for (const name of SENTINELS) group.pause(name);
     group.processOf('server-1').signal('SIGTERM');
-    group.until(() => group.service('server-1').replication.role?.link.isUp === true);
+    group.until(() => group.service('server-1').replication.asReplica?.link.isUp === true);
     expect(group.call('server-1', 'SCRIPT', 'LOAD', 'return 1')).toMatch(/^[0-9a-f]{40}$/);
     expect(group.role('server-1')).toBe('slave');
   });

@@ -614,7 +614,7 @@ describe('SENTINEL FAILOVER', () => {
     const group = startWith(DOCUMENTED);
     write(group, 'server-1', 'key');
     group.send('sentinel-1', ['SENTINEL', 'FAILOVER', MASTER_NAME], () => undefined);
-    group.until(() => group.service('server-1').replication.role !== null);
+    group.until(() => group.service('server-1').replication.asReplica !== null);
     group.kill('sentinel-1');
     group.advance(22_000);
     const master = group.masterAt('sentinel-2');

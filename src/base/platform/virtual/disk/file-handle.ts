@@ -3,11 +3,21 @@ import type { FileHandle, OpenMode } from '../../platform.js';
 import { systemError } from '../system-error.js';
 import type { DiskOperation } from './disk-faults.js';
 import type { FileSystem, VirtualFile } from './file-system.js';
-import type { ProcessDisk } from './process-disk.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
 const NOTHING = Buffer.alloc(0);
+
+/** Applies the operations of one process with the disk's latency. */
+export interface OperationRunner {
+  perform<T>(
+    operation: DiskOperation,
+    effect: () => T,
+    callback: (error: NodeJS.ErrnoException | null, result: T | null) => void,
+    path?: string,
+  ): void;
+  block<T>(operation: DiskOperation, effect: () => T): T;
+}
 
 export class VirtualFileHandle implements FileHandle {
   private readonly waiting: (() => void)[] = [];
@@ -16,7 +26,7 @@ export class VirtualFileHandle implements FileHandle {
   private closed = false;
 
   constructor(
-    private readonly disk: ProcessDisk,
+    private readonly disk: OperationRunner,
     private readonly system: FileSystem,
     private readonly path: string,
     private readonly file: VirtualFile,

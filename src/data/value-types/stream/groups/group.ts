@@ -2,21 +2,10 @@
 import { NameIndex, NAMED_ITEM_BYTES } from '../name-index.js';
 import type { Totals } from './paged-sorted-table.js';
 import { StreamId } from '../stream-id.js';
-import { PendingEntries } from './pending-entries.js';
+import { PendingEntries, type Consumer } from './pending-entries.js';
 
 /** The size of a group's objects on V8's heap. */
 const HEAP_OVERHEAD_BYTES = 768;
-
-export interface Consumer {
-  readonly name: string;
-  /** Identifies the consumer in the pending entries. */
-  readonly number: number;
-  /** The time of the last attempt to read or claim entries. */
-  seenAtMs: number;
-  /** The time at which the consumer last received entries; -1 for never. */
-  activeAtMs: number;
-  pendingCount: number;
-}
 
 export class Group {
   readonly lastDeliveredId = new StreamId();

@@ -5,8 +5,18 @@
  * The methods that return true choose the current entry.
  */
 import { MIN_ID, StreamId, WORD } from '../stream-id.js';
-import type { Consumer } from './group.js';
 import { PagedSortedTable, type Totals } from './paged-sorted-table.js';
+
+export interface Consumer {
+  readonly name: string;
+  /** Identifies the consumer in the pending entries. */
+  readonly number: number;
+  /** The time of the last attempt to read or claim entries. */
+  seenAtMs: number;
+  /** The time at which the consumer last received entries; -1 for never. */
+  activeAtMs: number;
+  pendingCount: number;
+}
 
 const ID_WORDS = 4;
 

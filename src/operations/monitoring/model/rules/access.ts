@@ -5,15 +5,13 @@ import { advice, line, withSentence } from '../advice/step.js';
 import { responds } from '../facts/observed-fact.js';
 import { addressesOf, allServers, serversOf, type Peer } from '../topology.js';
 import {
-  causedByInstance,
-  effectsAt,
   effectsOfSentinels,
   type AssessmentContext,
   type Explanation,
   type Explanations,
-  type FindingRef,
   type JudgedGroup,
 } from './rule.js';
+import { causedByInstance, effectsAt, type FindingRef } from './finding-references.js';
 
 /** Why an instance refuses this program, with the step. */
 export function describeDenial({ denial, text }: Problem, isSentinel: boolean): Explanation {

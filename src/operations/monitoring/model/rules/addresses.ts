@@ -8,14 +8,8 @@ import { isLocalReplica, isPingRefused, isWatched, viewOf, watchersOf } from '..
 import { addressesOf, allServers, type Group, type Peer } from '../topology.js';
 import { isOverloaded } from './overload.js';
 import { isTlsPort } from './replication.js';
-import {
-  effectsAt,
-  effectsOfSentinels,
-  failoverEffects,
-  type AssessmentContext,
-  type Explanations,
-  type JudgedGroup,
-} from './rule.js';
+import { effectsOfSentinels, type AssessmentContext, type Explanations, type JudgedGroup } from './rule.js';
+import { effectsAt, failoverEffects } from './finding-references.js';
 import { isLoopback } from './sentinel-files.js';
 
 export function* unreachableInstances(instance: Peer, context: AssessmentContext): Explanations {

@@ -6,7 +6,8 @@ import { busLink } from '../facts/links.js';
 import { fact } from '../facts/observed-fact.js';
 import { allServers, hasAddress, numberSetting, serversOf, settingOf, type Server } from '../topology.js';
 import { keyCount } from '../write-availability.js';
-import { effectsAt, failoverEffects, type AssessmentContext, type Explanations } from './rule.js';
+import type { AssessmentContext, Explanations } from './rule.js';
+import { effectsAt, failoverEffects } from './finding-references.js';
 
 function groupsThatNeed(node: Server, { groups }: AssessmentContext): AssessmentContext['groups'] {
   return groups.filter((group) => serversOf(group).includes(node) || group.voters.includes(node));

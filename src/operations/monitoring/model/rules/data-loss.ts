@@ -18,13 +18,8 @@ import {
   type Server,
 } from '../topology.js';
 import { keyCount } from '../write-availability.js';
-import {
-  effectsAt,
-  type AssessmentContext,
-  type Explanations,
-  type JudgedGroup,
-  type Observation,
-} from './rule.js';
+import type { AssessmentContext, Explanations, JudgedGroup, Observation } from './rule.js';
+import { effectsAt } from './finding-references.js';
 
 const GUARDS_OFF = ['CONFIG', 'SET', 'data-loss-guards', 'no'];
 

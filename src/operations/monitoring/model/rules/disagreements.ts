@@ -6,7 +6,8 @@ import { consistencyOf } from '../consistency-check-results.js';
 import { SUSPECTS_MASTER } from '../sentinel-views.js';
 import { addressesOf, allServers, type Group, type Peer, type Server } from '../topology.js';
 import { keyCount } from '../write-availability.js';
-import { causedByFaulty, effectsAt, type AssessmentContext, type Explanations } from './rule.js';
+import type { AssessmentContext, Explanations } from './rule.js';
+import { causedByFaulty, effectsAt } from './finding-references.js';
 
 export function* disagreements(instance: Peer, context: AssessmentContext): Explanations {
   const { address, disagreement } = instance;

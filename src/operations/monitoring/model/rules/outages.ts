@@ -11,16 +11,8 @@ import { demandsTooManyReplicas, lacksReplicas } from '../write-availability.js'
 import { describeDenial } from './access.js';
 import { describeAbsence, RESUME, startOf } from './down-instances.js';
 import { isOverloaded, relieve } from './overload.js';
-import {
-  causedByFaulty,
-  causedByInstance,
-  effectsAt,
-  type AssessmentContext,
-  type Explanations,
-  type FindingRef,
-  type JudgedGroup,
-  type Observation,
-} from './rule.js';
+import type { AssessmentContext, Explanations, JudgedGroup, Observation } from './rule.js';
+import { causedByFaulty, causedByInstance, effectsAt, type FindingRef } from './finding-references.js';
 
 /** Whether nothing is known about the deployment beyond the given addresses. */
 function isUnread({ readings, topology, adviceWriter }: AssessmentContext): boolean {

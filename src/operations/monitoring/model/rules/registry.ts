@@ -54,8 +54,8 @@ import {
   type Explanations,
   type JudgedGroup,
   type Observation,
-  type RuleCode,
 } from './rule.js';
+import type { RuleCode } from './finding-references.js';
 import {
   copiedFiles,
   loopbackMasters,

@@ -10,13 +10,8 @@ import { equalPassword } from '../failover-risks.js';
 import { isGettingData } from '../replica-ranking-inputs.js';
 import { allServers, numberSetting, serversOf, settingOf, type Group, type Server } from '../topology.js';
 import { lacksReplicas } from '../write-availability.js';
-import {
-  effectsAt,
-  type AssessmentContext,
-  type Explanations,
-  type FindingRef,
-  type JudgedGroup,
-} from './rule.js';
+import type { AssessmentContext, Explanations, JudgedGroup } from './rule.js';
+import { effectsAt, type FindingRef } from './finding-references.js';
 
 const REPLICATION_COMMANDS = ['psync', 'replconf', 'sync'];
 /** A refused replica tries again each second. */

@@ -6,14 +6,8 @@ import { advice, line } from '../advice/step.js';
 import { fact, isMaster, responds } from '../facts/observed-fact.js';
 import { flagsOf, isLocalReplica, isWatched, viewOf, watchersOf } from '../sentinel-views.js';
 import { addressesOf, compareAddresses, serversOf, type Server } from '../topology.js';
-import {
-  effectsAt,
-  effectsOfSentinels,
-  failoverEffects,
-  type AssessmentContext,
-  type Explanations,
-  type JudgedGroup,
-} from './rule.js';
+import { effectsOfSentinels, type AssessmentContext, type Explanations, type JudgedGroup } from './rule.js';
+import { effectsAt, failoverEffects } from './finding-references.js';
 
 export function isLoopback(address: string): boolean {
   return isLocalMachineHost(splitAddress(address).host);

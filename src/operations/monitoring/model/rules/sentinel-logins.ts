@@ -10,14 +10,8 @@ import { fact } from '../facts/observed-fact.js';
 import { promotionCheck } from '../sentinel-election-prediction.js';
 import { unverifiedSentinels, watchersOf } from '../sentinel-views.js';
 import { addressesOf, isVedette, serversOf, type Group, type Peer, type Server } from '../topology.js';
-import {
-  effectsAt,
-  effectsOfSentinels,
-  failoverEffects,
-  type AssessmentContext,
-  type Explanations,
-  type JudgedGroup,
-} from './rule.js';
+import { effectsOfSentinels, type AssessmentContext, type Explanations, type JudgedGroup } from './rule.js';
+import { effectsAt, failoverEffects } from './finding-references.js';
 
 const MONITORING_COMMANDS = ['ping', 'info', 'publish', 'subscribe'];
 

@@ -11,14 +11,8 @@ import type { FindingCode } from '../status.js';
 import { addressesOf, type Candidate, type Group, type Server, type Topology } from '../topology.js';
 import { hasFailedDisk } from '../write-availability.js';
 import { repairDisk } from './outages.js';
-import {
-  causedByFaulty,
-  causedByInstance,
-  type AssessmentContext,
-  type Explanations,
-  type FindingRef,
-  type JudgedGroup,
-} from './rule.js';
+import type { AssessmentContext, Explanations, JudgedGroup } from './rule.js';
+import { causedByFaulty, causedByInstance, type FindingRef } from './finding-references.js';
 import { promotionFix } from './sentinel-logins.js';
 
 /** The rule for the risks with this code that the verdict has found. */

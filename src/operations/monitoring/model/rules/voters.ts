@@ -10,14 +10,8 @@ import { whyNoVote } from '../sentinel-election-prediction.js';
 import { viewOf, watchersOf } from '../sentinel-views.js';
 import { addressesOf, allServers, machineOf, type Group, type Peer } from '../topology.js';
 import { startOf } from './down-instances.js';
-import {
-  causedByInstance,
-  type AssessmentContext,
-  type Explanations,
-  type JudgedGroup,
-  type Observation,
-  type RuleCode,
-} from './rule.js';
+import type { AssessmentContext, Explanations, JudgedGroup, Observation } from './rule.js';
+import { causedByInstance, type RuleCode } from './finding-references.js';
 
 const MIN_VOTERS = 3;
 const FIND_OTHERS = advice(

@@ -5,7 +5,8 @@ import { DEFAULT_ENCODING_LIMITS } from '../../../../../src/data/keyspace/encodi
 import { DetachedValue, TypeCode, type Value } from '../../../../../src/data/keyspace/value.js';
 import { ByteRange } from '../../../../../src/base/resp/byte-range.js';
 import { requestOf } from '../../../../../src/base/resp/command-writer.js';
-import type { Consumer, Group } from '../../../../../src/data/value-types/stream/groups/group.js';
+import type { Group } from '../../../../../src/data/value-types/stream/groups/group.js';
+import type { Consumer } from '../../../../../src/data/value-types/stream/groups/pending-entries.js';
 import {
   MAX_ID,
   MIN_ID,

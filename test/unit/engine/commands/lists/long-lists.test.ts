@@ -1,13 +1,13 @@
 /** List commands with more elements than the differential tests use. */
 import { expect, test } from 'vitest';
-import { Scripting } from '../../../../../src/engine/scripting/scripting.js';
 import { TestServer } from '../../../../support/test-server.js';
+import { installScripting } from '../../../../../src/engine/scripting/install-scripting.js';
 
 test.each([40, 3000])(
   'LRANGE gives clients and scripts any range of %i elements of mixed lengths',
   (count) => {
     const server = new TestServer();
-    new Scripting(server.server);
+    installScripting(server.server);
     const client = server.connect();
     const elements = Array.from({ length: count }, (_, i) =>
       String(i)

@@ -1,11 +1,11 @@
 /** The append-only log as clients and operators see it, on a disk that can fail and a machine that can lose power. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { VirtualWorld } from '../../../../../src/base/platform/virtual/index.js';
-import { Scripting } from '../../../../../src/engine/scripting/scripting.js';
 import type { FunctionLibraries } from '../../../../../src/engine/server/function-libraries.js';
 import { ABSENT_PORTS } from '../../../../../src/engine/server/ports.js';
 import { LOG_DIRECTORY, LoggedServer } from '../../../../support/logged-server.js';
 import { encodeRequest, ErrorReply } from '../../../../support/resp.js';
+import { installScripting } from '../../../../../src/engine/scripting/install-scripting.js';
 
 const SYNC_MS = 10;
 const NO_FUNCTIONS: FunctionLibraries = {
@@ -503,7 +503,7 @@ describe('loading', () => {
         ].join(''),
       );
     const server = new LoggedServer(world, { 'busy-reply-threshold': '1' });
-    new Scripting(server.test.server);
+    installScripting(server.test.server);
     const { suspension } = server.test.server;
     let outcome: { problem: string | null } | null = null;
     server.persistence.loadAtStart((problem) => (outcome = { problem }));

@@ -32,11 +32,13 @@ function settle(): void {
   world.untilHolds(() =>
     world.runningNames.every((name) => {
       const { replication, persistence } = world.service(name);
-      const { role, history } = replication;
-      const master = world.members.find(({ address }) => address === role?.link.host)?.dataService;
+      const { asReplica, history } = replication;
+      const master = world.members.find(({ address }) => address === asReplica?.link.host)?.dataService;
       const isRewriting = persistence.aof.rewrites.isRunning || !persistence.aof.hasSynced(0);
       if (isRewriting) return false;
-      return role === null || (role.link.isUp && master?.replication.history.offset === history.offset);
+      return (
+        asReplica === null || (asReplica.link.isUp && master?.replication.history.offset === history.offset)
+      );
     }),
   );
 }

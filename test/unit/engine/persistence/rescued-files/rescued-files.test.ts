@@ -230,7 +230,7 @@ describe('disk space', () => {
     disk.put('/server-2/rewound-data-1-a.rdb', '');
     disk.faults.add({ operation: 'write', code: 'ENOSPC', path: 'temp-dump', times: 1 });
     group.call('server-2', 'REPLICAOF', group.address('server-1'), '6379');
-    group.until(() => group.service('server-2').replication.role?.link.isUp === true, 30_000);
+    group.until(() => group.service('server-2').replication.asReplica?.link.isUp === true, 30_000);
     expect(disk.status('/server-2/rewound-data-1-a.rdb')).toBeNull();
   });
 

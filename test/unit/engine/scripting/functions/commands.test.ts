@@ -1,9 +1,9 @@
 /** Libraries of functions: how they are loaded, called, listed, propagated and dumped. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { Persistence } from '../../../../../src/engine/persistence/persistence.js';
-import { Scripting } from '../../../../../src/engine/scripting/scripting.js';
 import { errorReply } from '../../../../support/resp.js';
 import { TestServer, type TestClient } from '../../../../support/test-server.js';
+import { installScripting } from '../../../../../src/engine/scripting/install-scripting.js';
 
 const LIBRARY = `#!lua name=counters
 local function bump(keys, args)
@@ -22,7 +22,7 @@ let client: TestClient;
 
 function start(): TestServer {
   const started = new TestServer();
-  new Scripting(started.server);
+  installScripting(started.server);
   new Persistence(started.server);
   return started;
 }

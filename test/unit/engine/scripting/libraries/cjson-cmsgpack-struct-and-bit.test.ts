@@ -1,11 +1,11 @@
 /** The libraries that Redis adds: cjson, cmsgpack, struct and bit. */
 import { describe, expect, test } from 'vitest';
-import { Scripting } from '../../../../../src/engine/scripting/scripting.js';
 import { ErrorReply } from '../../../../support/resp.js';
 import { TestServer } from '../../../../support/test-server.js';
+import { installScripting } from '../../../../../src/engine/scripting/install-scripting.js';
 
 const server = new TestServer();
-new Scripting(server.server);
+installScripting(server.server);
 const client = server.connect();
 
 /** The reply to a script. An error is returned as its text, without the position at the end. */

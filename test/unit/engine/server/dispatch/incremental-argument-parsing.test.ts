@@ -136,7 +136,7 @@ describe('an invalid payload', () => {
   });
 
   test('a payload with invalid content is refused', () => {
-    server.persistence.verifiesChecksums = false;
+    server.persistence.snapshots.verifiesChecksums = false;
     server.send(restorer, 'RESTORE', 'k', 0, `${payload.slice(0, 100_000)}${payload.slice(-10)}`);
     expect(textOf(restorer.replies()[0])).toBe('ERR Bad data format');
     expect(server.server.keyLocks.isIdle).toBe(true);

@@ -6,9 +6,9 @@ import { withFooter } from '../../../../../src/engine/persistence/rdb/dump-paylo
 import { writeFunction } from '../../../../../src/engine/persistence/rdb/writer.js';
 import { ListContainer, ValueTypeCode } from '../../../../../src/data/rdb/format.js';
 import { RdbOutput } from '../../../../../src/data/rdb/output.js';
-import { Scripting } from '../../../../../src/engine/scripting/scripting.js';
 import { errorReply } from '../../../../support/resp.js';
 import { TestServer, type TestClient } from '../../../../support/test-server.js';
+import { installScripting } from '../../../../../src/engine/scripting/install-scripting.js';
 
 const MB = 1024 * 1024;
 const FULL = errorReply('OOM command not allowed when the process is near its memory limit.');
@@ -28,7 +28,7 @@ function limit(containerMegabytes: number, residentMegabytes: number): void {
 
 beforeEach(() => {
   server = new TestServer({ 'busy-reply-threshold': '1' });
-  new Scripting(server.server);
+  installScripting(server.server);
   new Persistence(server.server);
   client = server.connect();
 });

@@ -14,7 +14,8 @@ import { Verification } from '../../../../../src/operations/backup/listing/verif
 import { openLocation } from '../../../../../src/operations/backup/backup-location.js';
 import type { BackupLocation } from '../../../../../src/operations/backup/backup-location.js';
 import { archiveSource } from '../../../../../src/operations/backup/restoring/archive-source.js';
-import { walk, type Dataset } from '../../../../../src/operations/backup/restoring/dataset.js';
+import type { Dataset } from '../../../../../src/operations/backup/restoring/dataset.js';
+import { walk } from '../../../../../src/operations/backup/format/snapshot-walk.js';
 import type { RawEntry } from '../../../../../src/engine/persistence/rdb/entry-scanner.js';
 import { SnapshotFrame } from '../../../../../src/engine/persistence/snapshot/snapshot-frame.js';
 import { createNodePlatform } from '../../../../../src/base/platform/node/index.js';

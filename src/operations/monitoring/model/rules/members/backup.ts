@@ -5,7 +5,8 @@ import { backupStatus } from '../../backup-status.js';
 import { sanitized } from '../../managed/admin-command-advice.js';
 import type { GroupContext } from '../../managed/members.js';
 import type { BackupStatus } from '../../status.js';
-import { effectsAt, type Explanations } from '../rule.js';
+import type { Explanations } from '../rule.js';
+import { effectsAt } from '../finding-references.js';
 import { isGroupWithheld } from './other-dataset.js';
 
 /** A working follower is at most five seconds behind, and a failover or a change of follower adds less than ten. */

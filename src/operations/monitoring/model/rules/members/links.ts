@@ -7,7 +7,8 @@ import { fact } from '../../facts/observed-fact.js';
 import { sanitized } from '../../managed/admin-command-advice.js';
 import type { GroupContext, Member } from '../../managed/members.js';
 import { refusalOf } from '../down-instances.js';
-import type { Explanations, FindingRef, Observation } from '../rule.js';
+import type { Explanations, Observation } from '../rule.js';
+import type { FindingRef } from '../finding-references.js';
 import { effectsAtMembers, membersOfShard, OUTAGE_FINDINGS, outageEffects } from './shards.js';
 
 export function* brokenLinks(context: GroupContext): Explanations {

@@ -6,7 +6,8 @@ import { advice, processStep } from '../../advice/step.js';
 import { sanitized } from '../../managed/admin-command-advice.js';
 import { processNames, type GroupContext } from '../../managed/members.js';
 import { gravestOf } from '../../root-causes.js';
-import type { Explanations, Observation, RuleCode } from '../rule.js';
+import type { Explanations, Observation } from '../rule.js';
+import type { RuleCode } from '../finding-references.js';
 import { effectsAtMembers, outageEffects, shardOf } from './shards.js';
 
 /** The findings that only guess from outside why a server does not work. */

@@ -3,7 +3,8 @@ import { shardName } from '../../../../../member/model/shard-layout.js';
 import type { GroupContext, Member } from '../../managed/members.js';
 import type { GroupServer } from '../../managed/reported-group.js';
 import { serversOf, type Group } from '../../topology.js';
-import type { FindingRef, JudgedGroup, RuleCode } from '../rule.js';
+import type { JudgedGroup } from '../rule.js';
+import type { FindingRef, RuleCode } from '../finding-references.js';
 
 export const OUTAGE_FINDINGS: readonly RuleCode[] = [
   'no-answer',

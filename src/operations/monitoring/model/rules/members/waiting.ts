@@ -15,14 +15,8 @@ import type { GroupContext, Member } from '../../managed/members.js';
 import type { GroupServer } from '../../managed/reported-group.js';
 import { addressesOf, serversOf } from '../../topology.js';
 import { refusalOf } from '../down-instances.js';
-import {
-  effectsAt,
-  type Explanation,
-  type Explanations,
-  type FindingRef,
-  type JudgedGroup,
-  type RuleCode,
-} from '../rule.js';
+import type { Explanation, Explanations, JudgedGroup } from '../rule.js';
+import { effectsAt, type FindingRef, type RuleCode } from '../finding-references.js';
 import { effectsAtMembers, hasOutage, OUTAGE_FINDINGS, outageEffects, shardOf } from './shards.js';
 
 /** The findings of an outage, and those about the nodes and slots of a shard that has lost its data. */
