@@ -34,7 +34,7 @@ import type { CommittedSlots } from './shard-elections/committed-slots.js';
 import type { SlotClaimConflicts } from './shard-elections/slot-claim-conflicts.js';
 
 export interface OperatorActionsDependencies {
-  readonly server: Server;
+  readonly server: Pick<Server, 'keyspace' | 'slotDeletion'>;
   readonly history: FailoverHistory;
   readonly context: NodeContext;
   readonly bus: Bus;

@@ -37,7 +37,7 @@ export class PeriodicWork {
   private lastOffset = 0;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'config' | 'log' | 'memory' | 'pause' | 'steadyNowMs'>,
     private readonly replication: PeriodicComponents,
   ) {
     this.lastSecondMs = server.steadyNowMs;

@@ -13,6 +13,11 @@ import type { NodeContext } from '../node-context.js';
 import type { StateMonitor } from './state-monitor.js';
 import type { WorkScheduler } from '../work-scheduler.js';
 
+type ServerParts = Pick<
+  Server,
+  'beforeReplies' | 'beginTurn' | 'clients' | 'platform' | 'propagation' | 'runningCommand' | 'standstillAtMs'
+>;
+
 /** The interval of the timer that shows that the event loop runs. */
 const CHECK_INTERVAL_MS = 100;
 /** Shorter stalls are ignored even with a shorter node timeout, because they are normal on a shared CPU. */
@@ -30,7 +35,7 @@ export class EventLoopStallGuard {
   private lastOffset = 0;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly context: NodeContext,
     private readonly state: StateMonitor,
     private readonly scheduler: WorkScheduler,

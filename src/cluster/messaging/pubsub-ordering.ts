@@ -23,7 +23,7 @@ const EXPIRY_CLASSES = KeyspaceEvents.Expired | KeyspaceEvents.Hash | KeyspaceEv
 
 export class NodeMessaging implements ClusterMessaging {
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'keyspace' | 'pubsub'>,
     private readonly actions: ClusterActions,
   ) {}
 

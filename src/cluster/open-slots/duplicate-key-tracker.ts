@@ -25,7 +25,7 @@ import { senderNameOf, senderOf } from './stale-migrate-detection.js';
 import { RETRY_MS, SLOW_RETRY_MS } from './importing-state-restorer.js';
 
 interface TargetCopiesDependencies {
-  readonly server: Server;
+  readonly server: Pick<Server, 'keyspace' | 'steadyNowMs'>;
   readonly context: NodeContext;
   readonly records: SlotMoveRecords;
   readonly slotIndex: SlotIndex;

@@ -18,7 +18,7 @@ export class BlockedClientRedirector {
   private isDue = false;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'blocking' | 'clients' | 'pubsub' | 'scheduleTurnEnd'>,
     private readonly view: ClusterView,
     private readonly redirections: Redirections,
   ) {

@@ -22,6 +22,11 @@ import type { Slot } from '../view/slots.js';
 import { isSubscription, refusalByFence, withFence } from './pipeline-fence.js';
 import { RequestKeyScan } from './request-key-scan.js';
 
+type ServerParts = Pick<
+  Server,
+  'blocking' | 'clients' | 'config' | 'discardTransaction' | 'keyLocks' | 'keyspace' | 'ports' | 'pubsub'
+>;
+
 export const CLUSTER_DOWN = 'CLUSTERDOWN The cluster is down';
 const CLUSTER_READ_ONLY = 'CLUSTERDOWN The cluster is down and only accepts read commands';
 export const SLOT_NOT_SERVED = 'CLUSTERDOWN Hash slot not served';
@@ -72,7 +77,7 @@ export class Redirections implements Gate, SlotRules {
   private readonly removals: StaleKeyRemovalGuard;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly view: ClusterView,
     /** The target of a slot that this replica's master is migrating. */
     targetOfMaster: (slot: Slot) => KnownNode | null,

@@ -12,6 +12,18 @@ import type { Replication } from '../../replication/replication.js';
 import type { Server } from '../../engine/server/server.js';
 import { snapshotRecords } from '../slot-migration/slot-migration-translation.js';
 
+type ServerParts = Pick<
+  Server,
+  | 'beginTurn'
+  | 'config'
+  | 'dispatcher'
+  | 'keyspace'
+  | 'pause'
+  | 'platform'
+  | 'propagation'
+  | 'scheduleTurnEnd'
+>;
+
 export interface RecordedState {
   /** Whether this state has records even while no slot is moving. */
   readonly isPermanent?: boolean;
@@ -37,7 +49,7 @@ export class SlotMoveRecords {
   private awaitsSnapshot = true;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     replication: Replication,
     { snapshots }: Persistence,
   ) {

@@ -58,7 +58,7 @@ export function replyWithChecks(client: Client, rest: readonly string[], trials:
 }
 
 /** The files that a data server must save before it votes or changes its role. */
-export function stateFileTrials({ platform, config }: Server): DryRun[] {
+export function stateFileTrials({ platform, config }: Pick<Server, 'config' | 'platform'>): DryRun[] {
   const { values } = config;
   const names = [
     ...(values['cluster-enabled'] ? [values['cluster-config-file']] : []),

@@ -5,6 +5,8 @@
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { Server } from '../server/server.js';
 
+type ServerParts = Pick<Server, 'keyspace' | 'log' | 'persistenceStatus' | 'platform' | 'role'>;
+
 const FILE_MODE = 0o644;
 const TEXT =
   'This replica has discarded its dataset for a snapshot of its master, and has not loaded that snapshot.\n';
@@ -14,7 +16,7 @@ export const DATASET_LOST =
 
 export class DiscardedDatasetState {
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly snapshotPath: () => string,
   ) {}
 

@@ -24,7 +24,7 @@ export function logLockName(directoryName: string, baseName: string): string {
 export class FileLocks {
   private readonly held = new Map<LockedFile, { readonly path: string; readonly lock: FileLock | null }>();
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'config' | 'platform' | 'ports'>) {}
 
   /** Returns why the server must not start, or null. */
   acquireAtStart(): string | null {

@@ -22,6 +22,8 @@ import {
 } from './file-order-record.js';
 import type { Saving } from './saving.js';
 
+type ServerParts = Pick<Server, 'config' | 'keyspace' | 'log' | 'platform' | 'ports' | 'role' | 'shutdown'>;
+
 /** A snapshot begins with its time and position, and ends with its checksum. */
 const SAMPLE_BYTES = 4096;
 
@@ -40,7 +42,7 @@ export class FileOrder {
   #record: FileOrderRecord | null = null;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly aof: Aof,
     private readonly saving: Saving,
     private readonly locks: FileLocks,

@@ -5,7 +5,7 @@ const INTERVAL_MS = 2000;
 const IDLE_INTERVAL_MS = 10_000;
 
 export function followFreeSpace(
-  server: Server,
+  server: Pick<Server, 'cronTasks' | 'cronTimer' | 'platform' | 'steadyNowMs'>,
   path: () => string,
   isWanted: () => boolean,
   onRead: (freeBytes: number | null) => void,

@@ -17,6 +17,11 @@ import type { Keyspace } from '../../data/keyspace/keyspace.js';
 import { expectGrowth } from '../../data/keyspace/store/block-allocator.js';
 import { RdbError } from '../../data/rdb/errors.js';
 
+type ServerParts = Pick<
+  Server,
+  'config' | 'expiryClock' | 'gates' | 'keyspace' | 'log' | 'persistenceStatus' | 'platform'
+>;
+
 export const LOADING = 'LOADING Redis is loading the dataset in memory';
 
 /** A dataset's memory is about this multiple of its file's size. */
@@ -36,7 +41,7 @@ export class Loading {
     },
   };
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   /** With `isAsync` the dataset is loaded beside the old one, which clients still see. */
   begin(totalBytes: number, isAsync: boolean): void {

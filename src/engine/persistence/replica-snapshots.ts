@@ -39,7 +39,7 @@ export interface SnapshotJob {
 
 export class ReplicaSnapshots {
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'config' | 'persistenceStatus' | 'platform' | 'statistics'>,
     private readonly snapshots: Snapshots,
     private readonly saving: Saving,
   ) {}

@@ -24,6 +24,11 @@ import type { PersistencePorts } from './ports.js';
 import { FingerprintWalk } from './fingerprint/fingerprint-walk.js';
 import type { Fingerprint } from './fingerprint/fingerprint.js';
 
+type ServerParts = Pick<
+  Server,
+  'config' | 'cronTasks' | 'keyspace' | 'log' | 'persistenceStatus' | 'platform' | 'ports'
+>;
+
 export class Snapshots {
   /** False after DEBUG SET-SKIP-CHECKSUM-VALIDATION: RESTORE then accepts payloads with a wrong checksum. */
   verifiesChecksums = true;
@@ -40,7 +45,7 @@ export class Snapshots {
   private fingerprintWalk: FingerprintWalk | null = null;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly ports: Readonly<PersistencePorts>,
   ) {
     server.cronTasks.push(() => this.reportProgress());

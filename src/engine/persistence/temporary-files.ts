@@ -66,7 +66,7 @@ export class TemporaryFiles {
   private count = 0;
   private readonly existing = new Set<TemporaryFile>();
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'config' | 'log' | 'platform' | 'runId'>) {}
 
   get prefixes(): string[] {
     return KINDS.map((kind) => this.prefixOf(kind));

@@ -12,7 +12,7 @@ const EMPTY_BASE_BYTES = 256;
 
 export class UnloadedFileGuard {
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'config' | 'log' | 'platform'>,
     private readonly directory: AofDirectory,
   ) {}
 

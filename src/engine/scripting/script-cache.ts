@@ -51,7 +51,7 @@ export class ScriptCache implements ReleasableMemory {
   bytes = 0;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'config' | 'memory' | 'role' | 'statistics'>,
     private readonly host: EngineHost,
   ) {}
 

@@ -14,6 +14,11 @@ import { isInternalClient } from './command-guards.js';
 import { INTERNAL_USER_PREFIX } from './member-protocol.js';
 import { CLIENT_WAIT_MS } from './timeouts.js';
 
+type ServerParts = Pick<
+  Server,
+  'clientCloseListeners' | 'clients' | 'closeListeners' | 'platform' | 'resumeLater' | 'role'
+>;
+
 const LOADING_ERROR = 'LOADING This member has not got the users and settings of its group yet';
 
 export class AclSyncGate {
@@ -26,7 +31,7 @@ export class AclSyncGate {
   private readonly waiting = new Set<Client>();
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly onChange: () => void,
   ) {
     server.clientCloseListeners.push((client) => this.waiting.delete(client));

@@ -14,6 +14,18 @@ import type { Assignment, Subject, SubjectValue } from './config-changes.js';
 import type { Instruction, ServerStatus } from './member-protocol.js';
 import { CLIENT_WAIT_MS } from './timeouts.js';
 
+type ServerParts = Pick<
+  Server,
+  | 'beginTurn'
+  | 'blocking'
+  | 'clientCloseListeners'
+  | 'clients'
+  | 'closeListeners'
+  | 'log'
+  | 'platform'
+  | 'resumeLater'
+>;
+
 const NOT_MADE_ERROR =
   'TRYAGAIN The change was not made, because the member of this server does not answer. Restart the member that `vedette status` names';
 const NOT_CONFIRMED_ERROR =
@@ -37,7 +49,7 @@ export class ConfigChangeBatches {
   private timeout: Timer | null = null;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly onChange: () => void,
   ) {
     server.clientCloseListeners.push((client) => this.waiting.delete(client));

@@ -38,7 +38,7 @@ export class GroupSettings {
   revision = 0;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'acl' | 'config' | 'log'>,
     lines: OtherLines,
   ) {
     const names = lines.users.flatMap(({ includedFrom, args }) => (includedFrom === null ? [] : [args[1]]));

@@ -6,6 +6,11 @@
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 
+type ServerParts = Pick<
+  Server,
+  'cronTasks' | 'cronTimer' | 'runQueue' | 'statistics' | 'steadyClock' | 'steadyNowMs'
+>;
+
 /** A server pause that could be mistaken for a retransmission delays the cron tick by at least this time. */
 const LATE_TICK_MS = 50;
 /** From this rate on, client traffic can saturate a link. With large values it can saturate a slow link at the lower rate below. */
@@ -19,7 +24,7 @@ export class LinkProbes {
   private heavyAtMs: number;
   private heavyBytesPerSecond = 0;
 
-  constructor(private readonly server: Server) {
+  constructor(private readonly server: ServerParts) {
     this.tickedAtMs = this.loadedAtMs = this.heavyAtMs = server.steadyClock.nowMs();
     server.cronTasks.push(() => {
       if (this.isLoaded) this.loadedAtMs = server.steadyNowMs;

@@ -2,6 +2,11 @@
 import { describeOrigin } from '../../engine/server/dispatch/running-command-reporter.js';
 import type { Server } from '../../engine/server/server.js';
 
+type ServerParts = Pick<
+  Server,
+  'clients' | 'cronTimer' | 'keyspace' | 'memory' | 'platform' | 'runQueue' | 'steadyNowMs'
+>;
+
 /** CPU usage is sampled over at least this time, which spans several periods of a CPU quota. */
 const MIN_CPU_SAMPLE_MS = 500;
 
@@ -10,7 +15,7 @@ export class LoadMetrics {
   private cpuMs = 0;
   private usedCores = 0;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   read(): Record<string, string | number> {
     const {

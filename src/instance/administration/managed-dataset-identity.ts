@@ -42,7 +42,7 @@ export class ManagedDatasetIdentity implements Gate {
   private readonly admitted = new WeakSet<Client>();
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'blocking' | 'commands' | 'config' | 'gates' | 'info'>,
     private readonly replication: Replication,
   ) {
     server.config.follow([DATASET_DIRECTIVE], () => this.readDirective());

@@ -36,7 +36,7 @@ export class SlowLogFeed {
   private changedAtMs = -Infinity;
   private nextId = 0;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'commandLogs' | 'runId' | 'steadyNowMs'>) {}
 
   tick(): void {
     const { commandLogs, steadyNowMs } = this.server;

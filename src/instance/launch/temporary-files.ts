@@ -6,7 +6,7 @@ import type { Server } from '../../engine/server/server.js';
 
 /** @param prefixes the name prefixes of the service's other temporary files */
 export function removeTemporaryFilesAtStart(
-  { config, platform, log }: Server,
+  { config, platform, log }: Pick<Server, 'config' | 'log' | 'platform'>,
   prefixes: readonly string[],
 ): void {
   const { aclfile, 'cluster-config-file': nodesFile, 'durable-group-file': groupFile } = config.values;

@@ -32,6 +32,6 @@ export function markRefusal(client: Client, start: ScriptStart): number {
   return addedBytes;
 }
 
-function countEffects({ keyspace, pubsub }: Server): number {
+function countEffects({ keyspace, pubsub }: Pick<Server, 'keyspace' | 'pubsub'>): number {
   return keyspace.dirty + pubsub.publishedCount;
 }

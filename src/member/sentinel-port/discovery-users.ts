@@ -49,7 +49,7 @@ export class DiscoveryUsers {
 
   constructor(
     private readonly context: SentinelPortContext,
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'acl' | 'clients'>,
   ) {
     const anonymous = server.acl.changedCopy('anonymous', ['on', PERMISSIONS]);
     if (typeof anonymous === 'string') throw new Error(`invalid permissions for discovery: ${anonymous}`);

@@ -10,7 +10,7 @@ export class LastCheckResult {
 
   /** @param groupId empty outside of a durable group */
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'config' | 'log' | 'platform'>,
     private readonly groupId: () => string,
   ) {}
 

@@ -11,6 +11,11 @@ import type { Server } from '../../engine/server/server.js';
 import type { ShutdownOptions } from '../../engine/server/shutdown.js';
 import { WINDOW_MS } from '../../failover/restart-window.js';
 
+type ServerParts = Pick<
+  Server,
+  'config' | 'cronTasks' | 'log' | 'platform' | 'role' | 'shutdown' | 'steadyClock' | 'steadyNowMs'
+>;
+
 const SUFFIX = '.replicated';
 
 /** `in-doubt`: the dataset may lack writes of the group, so the marker stays whatever is saved. */
@@ -21,7 +26,7 @@ export class GroupMarker {
   private file: { readonly path: string; neededMs: number } | null = null;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly persistence: Persistence,
     private readonly membership: (isMarked: boolean) => Membership,
   ) {}

@@ -26,7 +26,10 @@ import type { GuardContext } from './guard-context.js';
 export type ReplicaSave = 'running' | 'stopping' | null;
 
 /** Whether `data-loss-guards` applies. Durable groups and members have stricter rules. */
-export function hasAsyncGuards({ config, ports: { administration } }: Server): boolean {
+export function hasAsyncGuards({
+  config,
+  ports: { administration },
+}: Pick<Server, 'config' | 'ports'>): boolean {
   return config.values['data-loss-guards'] && !config.isDurable && administration === null;
 }
 

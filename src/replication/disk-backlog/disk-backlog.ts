@@ -17,6 +17,11 @@ import { ReplicationStreamRecorder } from './replication-stream-recorder.js';
 import type { GroupState } from '../group/group-status.js';
 import type { GroupRecord } from '../../failover/durable/membership-record.js';
 
+type ServerParts = Pick<
+  Server,
+  'config' | 'knobs' | 'log' | 'persistenceStatus' | 'platform' | 'steadyNowMs'
+>;
+
 /** A member that has failed is recorded as out of sync (`away`) well within this time. */
 const FAILURE_DETECTION_SECONDS = Math.ceil((2 * (REPLICA_SILENCE_MS + SHORT_ABSENCE_MS)) / 1000);
 /**
@@ -54,7 +59,7 @@ export class DiskBacklog {
   private readonly recentOffsets: number[] = Array.from({ length: FAILURE_DETECTION_SECONDS }, () => 0);
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly aof: Aof,
     private readonly history: History,
     private readonly replicas: Replicas,

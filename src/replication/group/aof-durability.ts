@@ -4,11 +4,13 @@ import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { FileIdentity } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
 
+type ServerParts = Pick<Server, 'aofPosition' | 'config' | 'persistenceStatus' | 'platform'>;
+
 export class AofDurability {
   private identity: { readonly path: string; readonly value: FileIdentity | null } | null = null;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly aof: Aof,
   ) {}
 

@@ -14,6 +14,8 @@ import type { WriteQuorumWait } from './write-quorum-wait.js';
 import { MemberOffsets } from './member-offsets.js';
 import { SLOW_WRITE_SAMPLE_MS, SLOW_WRITE_WINDOW_MS } from './master-timings.js';
 
+type ServerParts = Pick<Server, 'cronTasks' | 'dispatcher' | 'heldReplies' | 'knobs' | 'role' | 'runQueue'>;
+
 /** A voter outside the write quorum may lag behind it by this many of the largest writes, because one write can exceed any limit. */
 const EXEMPT_WRITES = 2;
 
@@ -34,7 +36,7 @@ export class Backpressure {
   private maxAppendBytes = 0;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly stream: OutgoingStream,
     private readonly replicas: Replicas,
     private readonly acknowledged: WriteQuorumWait,

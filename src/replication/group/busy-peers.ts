@@ -10,7 +10,7 @@ export class BusyPeers {
   private readonly reportedAtMs = new Map<string, number>();
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'runningCommand' | 'steadyClock'>,
     private readonly onReport: () => void,
   ) {}
 

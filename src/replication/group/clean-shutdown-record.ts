@@ -12,7 +12,7 @@ export class CleanShutdownRecord implements ShutdownParticipant {
   #wait: { readonly sinceMs: number; readonly done: (isDone: boolean) => void } | null = null;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'platform' | 'shutdown'>,
     private readonly state: VoterState,
     /** Lets the state machine take a step. */
     private readonly onChange: () => void,

@@ -11,7 +11,7 @@ import { GroupStateFile } from './group-state-file.js';
 
 /** Returns the reason why the server must not start, or null. */
 export function checkFailedSyncs(
-  { config: { values }, platform: { disk } }: Server,
+  { config: { values }, platform: { disk } }: Pick<Server, 'config' | 'platform'>,
   { directory }: Aof,
 ): string | null {
   try {

@@ -8,7 +8,7 @@ import { ReconnectingServerAddresses } from './reconnecting-server-addresses.js'
 export class IncompatiblePeers {
   readonly #recent = new ReconnectingServerAddresses();
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'log' | 'platform'>) {}
 
   get addresses(): readonly string[] {
     return this.#recent.addresses(this.server.platform.clock.monotonicMs());

@@ -23,7 +23,7 @@ import type { DurableGroup } from './durable-group.js';
  */
 export function groupIntroduction(
   group: DurableGroup,
-  server: Server,
+  server: Pick<Server, 'config'>,
   localHost: string,
   isSwitchingOver: boolean,
 ): GroupIntroduction | null {

@@ -5,7 +5,13 @@
  */
 import type { Server } from '../../engine/server/server.js';
 
-export function saveRole({ config, configWriter, log, mode, shutdown }: Server): void {
+export function saveRole({
+  config,
+  configWriter,
+  log,
+  mode,
+  shutdown,
+}: Pick<Server, 'config' | 'configWriter' | 'log' | 'mode' | 'shutdown'>): void {
   // A cluster node has its role in nodes.conf.
   if (mode === 'cluster' || config.filePath === null) return;
   if (!config.isDurable && !shutdown.isInProgress) return;

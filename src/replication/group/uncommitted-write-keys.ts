@@ -13,6 +13,8 @@ import type { PropagationObserver } from '../../engine/server/dispatch/propagati
 import type { Server } from '../../engine/server/server.js';
 import { isRecord, SESSION_RECORD_PREFIX } from '../replconf-records.js';
 
+type ServerParts = Pick<Server, 'aofPosition' | 'commands' | 'heldReplies' | 'keyspace' | 'propagation'>;
+
 const BUCKETS = 256;
 const ALL_KEYS = BUCKETS;
 /**
@@ -32,7 +34,7 @@ export class UncommittedWriteKeys implements PropagationObserver {
 
   /** @param offset the present end of the stream, up to which the keys are unknown */
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     offset: number,
   ) {
     this.offsets[ALL_KEYS] = offset;

@@ -34,7 +34,7 @@ export class AckWaiters {
   private readonly waits = new Map<Client, Wait>();
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'blocking' | 'dispatcher'>,
     private readonly replicas: Replicas,
     private readonly log: LocalLog,
     private readonly requestAcks: () => void,

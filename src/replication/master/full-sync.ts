@@ -22,6 +22,11 @@ import type { ReplicaSession } from './replica-session.js';
 import type { Replicas } from './replicas.js';
 import { isSamePlan, planSnapshot, type SnapshotPlan } from './snapshot-plan.js';
 
+type ServerParts = Pick<
+  Server,
+  'beginTurn' | 'config' | 'knobs' | 'log' | 'platform' | 'ports' | 'role' | 'steadyClock'
+>;
+
 const MARK_HEX_DIGITS = 40;
 
 type CurrentSnapshot =
@@ -35,7 +40,7 @@ type CurrentSnapshot =
     };
 
 export interface FullSyncContext {
-  readonly server: Server;
+  readonly server: ServerParts;
   readonly history: History;
   readonly translated: TranslatedReplicationStream;
   readonly replicas: Replicas;

@@ -10,7 +10,7 @@ const MIN_LAG_BYTES = 8 * 1024 * 1024;
 
 export class LaggingReplicas implements ReleasableMemory {
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'config' | 'log' | 'ports' | 'statistics' | 'steadyNowMs'>,
     private readonly stream: OutgoingStream,
     private readonly replicas: Replicas,
   ) {}

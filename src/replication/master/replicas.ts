@@ -14,6 +14,8 @@ import type { Offset } from '../ids-and-offsets.js';
 import { readerOfKind } from './replica-capabilities.js';
 import type { ReplicaSession } from './replica-session.js';
 
+type ServerParts = Pick<Server, 'clients' | 'config' | 'log' | 'statistics' | 'steadyNowMs'>;
+
 const KEEPALIVE = Buffer.from('\n', 'latin1');
 
 export class Replicas {
@@ -28,7 +30,7 @@ export class Replicas {
   private emptySinceMs: number;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     /** Called when a replica has sent an acknowledgement. */
     private readonly onProgress: () => void,
   ) {

@@ -14,6 +14,8 @@ import { BATCH_MS } from '../group/master-timings.js';
 import type { OutgoingStream } from '../stream/outgoing-stream.js';
 import type { Replicas } from './replicas.js';
 
+type ServerParts = Pick<Server, 'heldReplies' | 'knobs' | 'platform' | 'steadyClock' | 'steadyNowMs'>;
+
 /** With fewer turns than this in a batch, its timer costs as much as it saves. */
 const MIN_TURNS_PER_BATCH = 4;
 /** The replies to a large write go out before the spare replicas get it. */
@@ -37,7 +39,7 @@ export class ReplicationBatcher {
   private largeWrites = 0;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly stream: OutgoingStream,
     private readonly replicas: Replicas,
   ) {}

@@ -12,7 +12,7 @@ import { ReplconfOptions, ReplicaSession } from './replica-session.js';
 import type { Replicas } from './replicas.js';
 
 export interface SyncServiceContext {
-  readonly server: Server;
+  readonly server: Pick<Server, 'config' | 'log' | 'statistics' | 'steadyNowMs'>;
   readonly history: History;
   readonly translated: TranslatedReplicationStream;
   readonly replicas: Replicas;

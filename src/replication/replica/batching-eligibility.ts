@@ -10,7 +10,7 @@ import type { Server } from '../../engine/server/server.js';
 export const NO_RANK = -1;
 
 /** This replica's rank as a successor. Lower is better, in the order of an election: priority, zone, election penalty. */
-export function batchRank(server: Server): number {
+export function batchRank(server: Pick<Server, 'config' | 'dispatcher' | 'mode' | 'steadyNowMs'>): number {
   const { values } = server.config;
   const priority = values['replica-priority'];
   const zone = values['availability-zone'];

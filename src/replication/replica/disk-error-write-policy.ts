@@ -7,12 +7,14 @@ import type { Client } from '../../engine/server/clients/client.js';
 import { GateRank } from '../../engine/server/dispatch/command-gates.js';
 import type { Server } from '../../engine/server/server.js';
 
+type ServerParts = Pick<Server, 'commands' | 'config' | 'exitAtDiskError' | 'gates' | 'log' | 'steadyNowMs'>;
+
 const WARNING_INTERVAL_MS = 10_000;
 
 export class DiskErrorWritePolicy {
   private lastWarningMs = -Infinity;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   get isDiskWritable(): boolean {
     return !this.server.gates.has(GateRank.Misconfiguration);

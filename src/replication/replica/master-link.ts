@@ -30,6 +30,11 @@ import { SnapshotTransfer, type AnnouncedPosition, type TransferProgress } from 
 import type { StreamApplier, StreamPacer } from './stream-applier.js';
 import type { SpoolDisk } from './stream-spool.js';
 
+type ServerParts = Pick<
+  Server,
+  'beginTurn' | 'config' | 'log' | 'platform' | 'steadyClock' | 'steadyNowMs' | 'tls'
+>;
+
 /** The peer is not a Redis server if a line of the handshake is longer than this. */
 const MAX_LINE_BYTES = 64 * 1024;
 const LF = 10;
@@ -91,7 +96,7 @@ export class MasterLink {
   private lastDataMs = -Infinity;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     readonly host: string,
     readonly port: number,
     private readonly owner: LinkOwner,

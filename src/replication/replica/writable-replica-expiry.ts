@@ -48,7 +48,7 @@ class LocalKeys {
 export class WritableReplicaExpiry {
   private readonly keys = new Map<Database, LocalKeys>();
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'keyspace'>) {}
 
   /** Starts or stops to record the keys that clients write. After a stop the recorded keys are forgotten. */
   setActive(isActive: boolean): void {

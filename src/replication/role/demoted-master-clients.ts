@@ -18,7 +18,7 @@ export class DemotedMasterClients {
   /** The client that has demoted this server. It knows the new role, and stays connected. */
   private demotingClientId = 0;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'clients' | 'config' | 'mode' | 'steadyClock'>) {}
 
   onDemoted(): void {
     this.wasMaster = true;

@@ -19,7 +19,10 @@ function clamped(bytes: number): number {
   return Math.max(MIN_DERIVED_BYTES, Math.min(MAX_DERIVED_BYTES, Math.floor(bytes)));
 }
 
-export function followBacklogSize({ config, platform }: Server, resize: (sizeBytes: number) => void): void {
+export function followBacklogSize(
+  { config, platform }: Pick<Server, 'config' | 'platform'>,
+  resize: (sizeBytes: number) => void,
+): void {
   let appliedBytes = config.values['repl-backlog-size'];
   config.follow(
     ['repl-backlog-size', 'repl-backlog-follows-maxmemory', 'maxmemory', 'memory-limit-divisor'],

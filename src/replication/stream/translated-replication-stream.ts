@@ -15,7 +15,7 @@ export class TranslatedReplicationStream {
   private lastUsedMs = 0;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'config' | 'platform' | 'propagation' | 'steadyNowMs'>,
     private readonly replicas: Replicas,
     private readonly onAppend: () => void,
   ) {}

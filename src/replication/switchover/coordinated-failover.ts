@@ -10,6 +10,8 @@ import type { Offset } from '../ids-and-offsets.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { Replicas } from '../master/replicas.js';
 
+type ServerParts = Pick<Server, 'beginTurn' | 'config' | 'log' | 'pause' | 'platform' | 'steadyClock'>;
+
 export interface FailoverTarget {
   readonly host: string;
   readonly port: number;
@@ -80,7 +82,7 @@ export class CoordinatedFailover {
   private advance = { offset: -1, atMs: 0 };
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly replicas: Replicas,
     private readonly role: RoleChanger,
   ) {}

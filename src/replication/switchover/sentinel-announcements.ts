@@ -45,7 +45,7 @@ export class SentinelAnnouncements {
   isAnnounced = false;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'platform' | 'pubsub' | 'steadyNowMs'>,
     private readonly misdirectedClients: DemotedMasterClients,
   ) {
     server.pubsub.observe(HELLO_CHANNEL, (message) => this.onHello(message));

@@ -23,7 +23,7 @@ export class SentinelTypeDetector {
   /** A sentinel had sent a command at the last check, so it is running, and has had time to read the notification since. */
   private wasActive = false;
 
-  constructor(server: Server, onChange: () => void) {
+  constructor(server: Pick<Server, 'beginTurn' | 'clients' | 'platform' | 'pubsub'>, onChange: () => void) {
     this.before = [...server.clients.all()]
       .filter(isSentinel)
       .map((client) => ({ client, commands: client.totalCommands, infoRequests: client.infoRequests }));

@@ -24,7 +24,10 @@ export interface SwitchoverFacts {
   readonly onEnd: () => void;
 }
 
-export function shutdownSwitchover(server: Server, facts: SwitchoverFacts): ShutdownParticipant {
+export function shutdownSwitchover(
+  server: Pick<Server, 'config' | 'log' | 'shutdown'>,
+  facts: SwitchoverFacts,
+): ShutdownParticipant {
   const { config, log } = server;
   let hasBegun = false;
   // In the middle of a FAILOVER this server is a replica already, and its successor is no master yet.

@@ -4,7 +4,7 @@ import { bytesFromText } from '../../../base/resp/ascii.js';
 import type { InfoSection } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
 
-export function tlsSection(server: Server): InfoSection {
+export function tlsSection(server: Pick<Server, 'platform' | 'tls'>): InfoSection {
   return {
     name: 'tls',
     title: 'TLS',

@@ -41,7 +41,7 @@ export type FileOutcome =
   | { readonly kind: 'unreadable'; readonly reason: string };
 
 export interface AofFileLoadContext {
-  readonly server: Server;
+  readonly server: Pick<Server, 'config' | 'keyspace' | 'log' | 'platform' | 'role'>;
   readonly loading: Loading;
   readonly replay: Replay;
   readonly path: string;

@@ -29,7 +29,7 @@ export function namesPosition({ facts }: ReceivedSnapshot, position: StreamPosit
 /** Whether the settings require files in another format, for example so that an older Redis can load them. */
 export function needsConversion(
   { version }: ReceivedSnapshot,
-  { config }: Server,
+  { config }: Pick<Server, 'config'>,
   snapshots: Snapshots,
 ): boolean {
   const wanted = snapshots.fileVersion;

@@ -26,6 +26,11 @@ import { CommandBase, CommandFrame } from './base-file.js';
 import type { AofDirectory } from './aof-directory.js';
 import { nextBase, nextIncrement, withBase, withIncrement, type AofFile } from './manifest.js';
 
+type ServerParts = Pick<
+  Server,
+  'config' | 'keyspace' | 'log' | 'nowMs' | 'persistenceStatus' | 'platform' | 'propagation' | 'suspension'
+>;
+
 /**
  * The effect of a rewrite on the AOF. `continue`: the AOF continues in another file. `begin`: the AOF was just switched on, and its first
  * file becomes part of it together with the base. `base only`: there is no AOF, and only a base is written.
@@ -57,7 +62,7 @@ export class Rewrite {
   private earlierSaves = 0;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly snapshots: Snapshots,
     private readonly directory: AofDirectory,
     private readonly mode: RewriteMode,

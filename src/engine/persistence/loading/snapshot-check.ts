@@ -14,7 +14,7 @@ export class SnapshotCheck implements RdbSink {
   keysAnnounced = 0;
   private readonly functions: string[] = [];
 
-  constructor(private readonly server: Server) {
+  constructor(private readonly server: Pick<Server, 'config' | 'keyspace' | 'ports'>) {
     const { keyspace, config } = server;
     this.reader = new RdbReader(this, {
       limits: keyspace.limits,

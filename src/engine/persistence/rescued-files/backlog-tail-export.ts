@@ -41,7 +41,7 @@ export class BacklogTailExport implements Excerpt {
 
   /** Opens the cursor immediately, because the backlog keeps the bytes only for a cursor. */
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'keyspace' | 'platform'>,
     private readonly source: TailSource,
   ) {
     this.decoder.maxBulkBytes = MAX_STRING_BYTES;

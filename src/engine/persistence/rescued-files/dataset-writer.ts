@@ -9,6 +9,11 @@ import type { Written } from './excerpt-writer.js';
 import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 
+type ServerParts = Pick<
+  Server,
+  'closeListeners' | 'config' | 'keyspace' | 'persistenceStatus' | 'platform' | 'suspension'
+>;
+
 const BUSY_RETRY_MS = 100;
 
 export class DatasetWriter {
@@ -16,7 +21,7 @@ export class DatasetWriter {
   private measured = { version: '', bytes: 0 };
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly snapshots: Snapshots,
     private readonly temporaries: TemporaryFiles,
     private readonly isSaving: () => boolean,

@@ -25,6 +25,11 @@ import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-tokens.js';
 import type { Denial } from './selector.js';
 import { User, type RuleContext } from './user.js';
 
+type ServerParts = Pick<
+  Server,
+  'clients' | 'commands' | 'config' | 'log' | 'nowMs' | 'platform' | 'statistics'
+>;
+
 export const DEFAULT_USER = 'default';
 
 /** The users could not be loaded at the start. The text goes to the log, and the server must not start. */
@@ -43,7 +48,7 @@ export class Acl {
   private isDefaultIncluded = false;
   private readonly scope = { selected: 0, count: 0 };
 
-  constructor(private readonly server: Server) {
+  constructor(private readonly server: ServerParts) {
     const { config } = server;
     config.follow(['requirepass'], ({ requirepass }) => this.setPassword(this.defaultUser, requirepass));
     config.addRewriteSource(() => [{ option: 'user', lines: this.rewriteLines() }]);

@@ -17,7 +17,7 @@ export class ApplicationTraffic {
   private forgottenCommands = 0;
   private parsed = { text: '', users: NO_USERS };
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'clients' | 'config' | 'statistics'>) {}
 
   /** Null if the server does not know the users of its group. */
   count(): { readonly clients: number; readonly commands: number } | null {

@@ -26,7 +26,7 @@ export class ClientTotals {
   private countedAtMs = -Infinity;
   private measuredAtMs = -Infinity;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'clients' | 'steadyNowMs'>) {}
 
   read(): Readonly<Totals> {
     if (this.isReusable(this.countedAtMs)) return this.totals;

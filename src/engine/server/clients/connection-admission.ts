@@ -13,6 +13,11 @@ import { GateRank, type Gate } from '../dispatch/command-gates.js';
 import type { Server } from '../server.js';
 import type { Client } from './client.js';
 
+type ServerParts = Pick<
+  Server,
+  'clients' | 'config' | 'gates' | 'ports' | 'proxyLinks' | 'statistics' | 'steadyNowMs'
+>;
+
 /** A connection on probation has this time for its login. */
 const PROBATION_MS = 2000;
 /** The descriptors that are kept for exempt users. At most half of them are for connections on probation. */
@@ -32,7 +37,7 @@ export class ConnectionAdmission implements Gate {
   private readonly onProbation = new Set<Client>();
   private readonly observers = new Set<Client>();
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   get refusalText(): string {
     return `ERR max number of ${this.server.ports.cluster === null ? 'clients' : 'clients + cluster connections'} reached`;

@@ -6,6 +6,11 @@
 import type { Server } from '../server.js';
 import type { Client } from './client.js';
 
+type ServerParts = Pick<
+  Server,
+  'clients' | 'knobs' | 'log' | 'queryBufferLimitBytes' | 'runQueue' | 'statistics' | 'steadyNowMs'
+>;
+
 /** At most this many queued clients at a time immediately get this fraction of `clientReadAheadBytes`. */
 const MAX_EAGER_CLIENTS = 64;
 const EAGER_SHARE = 1 / 4;
@@ -18,7 +23,7 @@ export class InputBackpressure {
   /** The unexecuted input at which each of the starved clients is paused. */
   private readonly extended = new Map<Client, number>();
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   /** Called after a read that has left unexecuted input. */
   limit(client: Client): void {

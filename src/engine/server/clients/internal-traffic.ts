@@ -25,7 +25,7 @@ export class InternalTraffic {
   private hiddenStatistics: Statistics | null = null;
   private readonly clientsWithReportedId = new WeakSet<Client>();
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'clients' | 'commands' | 'pubsub' | 'statistics'>) {}
 
   /** Called when all commands are registered. */
   hide(): void {

@@ -6,6 +6,18 @@ import { toLowerAscii } from '../../../base/resp/ascii.js';
 import type { Server } from '../server.js';
 import type { Client } from './client.js';
 
+type ServerParts = Pick<
+  Server,
+  | 'commands'
+  | 'cronTasks'
+  | 'heldReplies'
+  | 'knobs'
+  | 'platform'
+  | 'runQueue'
+  | 'runningCommand'
+  | 'steadyNowMs'
+>;
+
 export const LARGE_REQUEST_BYTES = 128 * 1024;
 /** An upload without progress for this long waits for its client, not for the server. */
 const IDLE_UPLOAD_MS = 3000;
@@ -15,7 +27,7 @@ export class LargeRequestMonitor {
   /** The clients with a large request that is arriving or has no reply yet, and the name of its command. */
   private readonly commands = new Map<Client, string>();
 
-  constructor(private readonly server: Server) {
+  constructor(private readonly server: ServerParts) {
     server.cronTasks.push(() => this.sample());
   }
 

@@ -14,6 +14,11 @@ import type { Server } from '../server.js';
 import type { Client } from './client.js';
 import { addressOf } from './clients.js';
 
+type ServerParts = Pick<
+  Server,
+  'acl' | 'clients' | 'commands' | 'config' | 'log' | 'platform' | 'propagation' | 'scheduleTurnEnd'
+>;
+
 /**
  * A link supplies the addresses that the logs show, so only a user who may run this administrative command may have one. A proxy's login
  * may run it.
@@ -38,7 +43,7 @@ export class MultiplexedProxyLinks {
   /** The input of paused clients. Their windows limit it, as the kernel does for sockets. */
   private readonly memory = { usedBytes: 0 };
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   get count(): number {
     return this.links.size;

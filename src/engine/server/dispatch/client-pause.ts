@@ -7,6 +7,11 @@ import { HELLO_CHANNEL } from '../hello-channel.js';
 import type { Server } from '../server.js';
 import type { Command } from './command.js';
 
+type ServerParts = Pick<
+  Server,
+  'isMigrating' | 'keyspace' | 'platform' | 'resumeLater' | 'shutdown' | 'steadyClock'
+>;
+
 /** Pauses for different purposes are independent, and the strictest one applies. */
 export type PausePurpose =
   | 'client'
@@ -34,7 +39,7 @@ export class ClientPause {
   /** Fast path: there is no pause. */
   private idle = true;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   get isActive(): boolean {
     return !this.idle;

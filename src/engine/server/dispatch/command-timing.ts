@@ -9,6 +9,11 @@ import type { Client } from '../clients/client.js';
 import type { Server } from '../server.js';
 import type { Command } from './command.js';
 
+type ServerParts = Pick<
+  Server,
+  'keyspace' | 'platform' | 'recordSlow' | 'slowCommandMs' | 'statistics' | 'tracksLatency'
+>;
+
 /** Below this threshold for slow commands, every command is timed by itself. */
 const MIN_SLOW_THRESHOLD_FOR_RUNS_MS = 1;
 /** A reply of this size takes noticeable time, so the run ends with its command. */
@@ -28,7 +33,7 @@ export class CommandTiming {
   /** The part of the current script's time that its commands have recorded. */
   private calledMs = 0;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   beginTurn(nowMs: number): void {
     this.lastTimeMs = nowMs;

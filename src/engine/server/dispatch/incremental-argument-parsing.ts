@@ -36,7 +36,9 @@ export class IncrementalArgumentParsing {
   private readings: Reading[] = [];
   private isScheduled = false;
 
-  constructor(private readonly server: Server) {}
+  constructor(
+    private readonly server: Pick<Server, 'keyLocks' | 'platform' | 'resumeLater' | 'suspension'>,
+  ) {}
 
   get readingCount(): number {
     return this.readings.length;

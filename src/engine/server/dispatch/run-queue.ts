@@ -17,6 +17,11 @@ import { FairQueue, type WaitList } from './fair-queue.js';
 import { OverloadMeter, type Overload } from './overload.js';
 import { WriteBarriers } from './write-barriers.js';
 
+type ServerParts = Pick<
+  Server,
+  'beginTurn' | 'platform' | 'propagation' | 'proxyLinks' | 'steadyClock' | 'steadyNowMs'
+>;
+
 /** No further data command begins in a turn after this time. Control commands and a master's stream each have as much again. */
 const TURN_MS = 8;
 /** A queued client runs for this long before the next one. */
@@ -60,7 +65,7 @@ export class RunQueue {
 
   /** @param flush does the work of the end of a turn, and writes the output */
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly timing: CommandTiming,
     private readonly flush: () => void,
   ) {}

@@ -15,6 +15,11 @@ import type { Command } from './command.js';
 import { GateRank, type Gate } from './command-gates.js';
 import type { Server } from '../server.js';
 
+type ServerParts = Pick<
+  Server,
+  'blocking' | 'config' | 'dispatcher' | 'gates' | 'ports' | 'resumeLater' | 'role' | 'runningCommand'
+>;
+
 const EARLY_SUSPENSION_MS = 1000;
 
 /** These commands touch no data. A client library or a proxy may need them before it can send SCRIPT KILL. */
@@ -36,7 +41,7 @@ export class ScriptSuspension implements Gate {
   private continuation: (() => void) | null = null;
   private waiting: (() => void)[] = [];
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   /** True after the server was closed. A suspended command then never continues. */
   get isClosed(): boolean {

@@ -17,6 +17,8 @@ import type { Command } from '../dispatch/command.js';
 import type { Server } from '../server.js';
 import { WaitQueues, type Waiter, type WaitQueue } from './wait-queues.js';
 
+type ServerParts = Pick<Server, 'beginTurn' | 'dispatcher' | 'keyLocks' | 'platform' | 'resumeLater'>;
+
 /** True if the command would surely block again on this value of a ready key, so that it need not be executed. */
 export type KeepsWaiting = (entry: Entry) => boolean;
 
@@ -65,7 +67,7 @@ export class Blocking {
   /** Set when a command that was executed again stays blocked. */
   staysBlocked = false;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   get hasReadyKeys(): boolean {
     return this.ready.length > 0;

@@ -41,7 +41,7 @@ export class MigratingKeyLocks {
   private unserved: { readonly database: Database; readonly key: string }[] = [];
   private readonly postponed = new Set<Client>();
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'blocking' | 'keyspace' | 'platform' | 'resumeLater'>) {}
 
   get isIdle(): boolean {
     return this.held.size === 0;

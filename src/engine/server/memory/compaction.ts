@@ -19,6 +19,11 @@ import { RegionAllocator } from '../../../data/keyspace/store/region-allocator.j
 import type { Timer } from '../../../base/platform/platform.js';
 import type { Server } from '../server.js';
 
+type ServerParts = Pick<
+  Server,
+  'dispatcher' | 'keyspace' | 'memory' | 'persistenceStatus' | 'platform' | 'statistics'
+>;
+
 const RECORDS_PER_SLICE = 2000;
 const VALUES_PER_SLICE = 2000;
 /** A copy to memory that the system has yet to page in takes several times as long as one into a hole. */
@@ -51,7 +56,7 @@ export class Compaction {
   private timer: Timer | null = null;
   private readonly keyspace: Keyspace;
 
-  constructor(private readonly server: Server) {
+  constructor(private readonly server: ServerParts) {
     this.keyspace = server.keyspace;
   }
 

@@ -10,6 +10,18 @@ import type { Entry } from '../../../data/keyspace/entry.js';
 import type { Server } from '../server.js';
 import { keyEvent } from '../../../data/keyspace/key-events.js';
 
+type ServerParts = Pick<
+  Server,
+  | 'config'
+  | 'keyspace'
+  | 'latencyMonitor'
+  | 'nowMs'
+  | 'platform'
+  | 'propagation'
+  | 'scheduleTurnEnd'
+  | 'statistics'
+>;
+
 const EVICTED = keyEvent('Evicted', 'evicted');
 
 const POOL_SIZE = 16;
@@ -35,7 +47,7 @@ export class Eviction {
   private pool: Candidate[] = [];
   private nextDatabase = 0;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   makeRoom(isEnough: () => boolean): EvictionResult {
     const { server } = this;

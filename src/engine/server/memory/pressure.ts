@@ -7,6 +7,11 @@ import type { Server } from '../server.js';
 import type { ProcessMemory } from './process-memory.js';
 import { StalledReaders } from './stalled-readers.js';
 
+type ServerParts = Pick<
+  Server,
+  'clients' | 'config' | 'dispatcher' | 'log' | 'memory' | 'ports' | 'statistics' | 'steadyNowMs'
+>;
+
 /** The release begins at this share of the limit, so that it is done before writes are refused. */
 const PRESSURE_SHARE = 0.8;
 /** A client is evicted when it has not read for this time. The kernel's buffers hide the progress of a slow reader for seconds. */
@@ -32,7 +37,7 @@ export class MemoryPressure {
   private triedAtMs = -Infinity;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly process: ProcessMemory,
   ) {
     this.readers = new StalledReaders(server);

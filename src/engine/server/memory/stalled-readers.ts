@@ -18,7 +18,7 @@ export class StalledReaders {
   private progress = new Map<Client, Progress>();
   private observedAtMs = 0;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: Pick<Server, 'clients' | 'steadyNowMs'>) {}
 
   observe(): void {
     const { clients, steadyNowMs } = this.server;

@@ -26,7 +26,7 @@ export class ClientSourceStatistics {
   private queriedAtMs = -Infinity;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'clients' | 'steadyNowMs'>,
     private readonly addressOf: (client: Client) => string,
   ) {}
 

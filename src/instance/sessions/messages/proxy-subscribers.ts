@@ -13,6 +13,11 @@ import { matchingPatterns } from '../../../engine/server/pubsub.js';
 import type { Server } from '../../../engine/server/server.js';
 import type { KeptMessage, MessageBacklog } from './message-backlog.js';
 
+type ServerParts = Pick<
+  Server,
+  'clientCloseListeners' | 'dispatcher' | 'knobs' | 'propagation' | 'steadyNowMs' | 'suspension'
+>;
+
 /** Subscribers get a new position at least this often, because a replay reads all messages after its position. */
 const POSITION_INTERVAL_MS = 1000;
 const POSITION_PATTERN = /^(\w{1,64}):(\d{1,16})$/;
@@ -23,7 +28,7 @@ export class ProxySubscribers {
   private notifiedPosition = 0;
   private isHolding = false;
 
-  constructor(private readonly server: Server) {
+  constructor(private readonly server: ServerParts) {
     server.clientCloseListeners.push((client) => this.clients.delete(client));
   }
 

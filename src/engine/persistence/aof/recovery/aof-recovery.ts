@@ -13,6 +13,8 @@ import type { FailedSync } from './failed-fsyncs.js';
 import { IncrementalFileCopy } from './incremental-file-copy.js';
 import { JournalReplay } from './journal-replay.js';
 
+type ServerParts = Pick<Server, 'beginTurn' | 'config' | 'log' | 'platform' | 'ports' | 'role'>;
+
 type Done = (error: Error | null) => void;
 
 const FIX_ADVICE = 'To continue without them, run vedette-check-aof --fix <filename.manifest>';
@@ -21,7 +23,7 @@ export class AofRecovery {
   private readonly replay: JournalReplay;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: ServerParts,
     private readonly directory: AofDirectory,
     private readonly loading: Loading,
     /** Called before the start continues with a journal that is missing, corrupt or does not match. It may throw the system's error. */

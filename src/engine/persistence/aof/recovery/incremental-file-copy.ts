@@ -21,7 +21,7 @@ export class IncrementalFileCopy {
 
   /** @param syncedBytes corruption before this offset has another cause, and is left for the load to report */
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'log' | 'platform'>,
     private readonly directory: AofDirectory,
     private readonly increment: AofFile,
     private readonly syncedBytes: number,
