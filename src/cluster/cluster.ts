@@ -30,10 +30,11 @@ import { NodesStore } from './nodes-file/store.js';
 import { ReplicaMigration } from './membership/replica-migration.js';
 import type { ForcedSlotAssignment } from './shard-elections/forced-slot-assignment.js';
 import type { KnownNode } from './view/node.js';
-import { slotOwnerAtShutdown } from './shutdown-options.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { SlotSet } from './view/slots.js';
 import { WorkScheduler } from './work-scheduler.js';
+import type { Logger } from '../base/log/logger.js';
+import type { ShutdownParticipant } from '../engine/server/shutdown.js';
 
 export interface ClusterDependencies {
   readonly server: Server;
@@ -339,4 +340,15 @@ export class Cluster implements BusHandler {
       broadcastMs,
     );
   }
+}
+
+/** Valkey's SHUTDOWN SAFE, which refuses the shutdown of a master that still owns slots. */
+function slotOwnerAtShutdown(view: ClusterView, log: Logger): ShutdownParticipant {
+  return {
+    finish({ safe = false }, done) {
+      const ownsSlots = view.myself.isMaster && view.myself.slots.size > 0;
+      if (ownsSlots && safe) log.warning('The shutdown is not safe, because this master has slots.');
+      done(!(ownsSlots && safe));
+    },
+  };
 }

@@ -47,16 +47,26 @@ export interface AdminContext {
 }
 
 /** These admin commands discard data, so the member decides on them only with reports that are newer than the request. */
-export const LOSSY_COMMANDS: readonly AdminCommand[] = [
-  'accept-loss',
-  'force-layout',
-  'empty-shard',
-  'adopt-slots',
-];
+const LOSSY_COMMANDS: readonly AdminCommand[] = ['accept-loss', 'force-layout', 'empty-shard', 'adopt-slots'];
 
 const NOT_SHARDED = 'this group was set up without --shards';
 
-export function executeAdminCommand(context: AdminContext, request: AdminRequest, done: AdminCallback): void {
+export function handleAdminCommand(
+  contextNow: () => AdminContext,
+  request: AdminRequest,
+  done: AdminCallback,
+): void {
+  const context = contextNow();
+  if (!LOSSY_COMMANDS.includes(request.order)) return executeAdminCommand(context, request, done);
+  // Refreshes the reports first, because a member with more of the data may have returned since the last ones.
+  context.peers.afterRound(() =>
+    executeAdminCommand(contextNow(), request, (refusal, results) =>
+      refusal === null ? context.datasets.recordLoss(() => done(null, results)) : done(refusal),
+    ),
+  );
+}
+
+function executeAdminCommand(context: AdminContext, request: AdminRequest, done: AdminCallback): void {
   const { order, subject } = request;
   const { report, servers, memberDirectory, peers, accessCoordinator } = context;
   if (order === 'prove-lead') return proveLead(supervisorOf(servers, subject)?.access.link ?? null, done);

@@ -1,43 +1,10 @@
 /** Builds the local member's report from the state of its components. */
-import type { Logger } from '../base/log/logger.js';
 import { PROTOCOL_VERSION } from '../failover/protocol-version.js';
-import type { AccessCoordinator } from './access/access-coordinator.js';
 import { machineMemoryOf } from './access/config-file-precedence.js';
-import type { ConfigLedger } from './access/config-ledger.js';
-import type { Passwords } from './access/passwords.js';
-import type { KnownAddresses } from './addresses/known-addresses.js';
-import type { DatasetIdentityController } from './controllers/dataset-identity-controller.js';
-import type { MemberDirectory } from './directory/member-directory.js';
-import type { PeerExchange } from './peer-exchange.js';
-import type { GroupFormationController } from './group-formation-controller.js';
 import { stampOf } from './model/keyring.js';
 import type { MemberCondition } from './model/status-conditions.js';
 import type { AccessReport, Report, ServerReport } from './model/status-report.js';
-import type { Machine, MemberSettings } from './model/settings.js';
-import type { StatusConditionLog } from './status-condition-log.js';
-import type { Peers } from './peers/peers.js';
-import type { RepairController } from './repair/repair-controller.js';
-import type { Servers } from './supervision/servers.js';
-
-export interface MemberComponents {
-  readonly machine: Machine;
-  readonly settings: MemberSettings;
-  readonly log: Logger;
-  readonly runId: string;
-  readonly memberDirectory: MemberDirectory;
-  readonly passwords: Passwords;
-  readonly ledger: ConfigLedger;
-  readonly accessCoordinator: AccessCoordinator;
-  readonly peers: Peers;
-  readonly addresses: KnownAddresses;
-  readonly formationController: GroupFormationController;
-  readonly datasets: DatasetIdentityController;
-  readonly notes: StatusConditionLog;
-  readonly exchange: PeerExchange;
-  readonly servers: Servers;
-  /** The repair of the member's data directory, as opposed to that of a shard's directory. */
-  readonly repair: RepairController;
-}
+import type { MemberComponents } from './member-components.js';
 
 type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 'silentBackups' | 'trouble'>;
 
@@ -45,7 +12,7 @@ export function buildLocalReport(components: MemberComponents, status: MemberSta
   const { settings, memberDirectory } = components;
   const { state } = memberDirectory;
   const { servers, sentinel, onlyJob } = components.servers.describe(status.phase === 'running');
-  const notes = components.notes.all;
+  const notes = components.conditions.all;
   const { signs, ignoresFiles } = components.formationController;
   const { awaitedDatasets } = components.datasets;
   return {

@@ -19,58 +19,29 @@
  *    reconcile them (supervision/), and stop them if the member loses its admission or leaves.
  * 4. Publish the resulting report to the peers, which makes them reconcile in turn.
  */
-import { join } from 'node:path';
 import { formatAddress } from '../client/address.js';
 import type { Credentials } from '../client/credentials.js';
-import { MEMBER_DIRECTORY } from '../instance/launch/member-files.js';
-import type { Logger } from '../base/log/logger.js';
 import type { Listener, Timer } from '../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../base/platform/system-errors.js';
 import type { Proxy } from '../proxy/proxy.js';
-import { AccessCoordinator } from './access/access-coordinator.js';
-import { flagLinesOf } from './access/config-file-precedence.js';
-import { ConfigLedger } from './access/config-ledger.js';
-import { Passwords } from './access/passwords.js';
-import { SecretRotationController } from './access/secret-rotation-controller.js';
-import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/bind-addresses.js';
-import { AdmissionController } from './admission/admission-controller.js';
-import { VolumeRollbackDetector } from './admission/volume-rollback-detector.js';
-import { PartitionGuard } from './partition-guard.js';
 import { peerConditions } from './decisions/peer-conditions.js';
 import { describeGuarantees } from './decisions/durable-mode-switch.js';
 import { GroupView } from './decisions/group-view.js';
-import { TunnelRelay } from './detours/tunnel-relay.js';
-import { PeerExchange } from './peer-exchange.js';
-import { MarkerFile } from './directory/marker-file.js';
-import { MemberDirectory } from './directory/member-directory.js';
-import { checkMemberDirectory, GroupFormationController } from './group-formation-controller.js';
-import { GroupLogger } from './group-logger.js';
-import { DatasetIdentityController } from './controllers/dataset-identity-controller.js';
-import { MemberRemovalController } from './controllers/member-removal-controller.js';
+import { checkMemberDirectory } from './group-formation-controller.js';
 import type { DataEvidence } from './model/dataset-identity.js';
 import { ServeError } from './model/errors.js';
-import { addressOf, isSharded, serverName } from './model/member-list.js';
+import { addressOf, serverName } from './model/member-list.js';
 import type { MemberCondition } from './model/status-conditions.js';
 import { SilentBackups } from './model/backup-knowledge.js';
-import { UNLIMITED_PROCESS } from './model/process-limits.js';
 import { blockerCondition, type Group, type Report, type Blocker } from './model/status-report.js';
-import { ReconcileScheduler } from './model/reconcile-scheduler.js';
+import type { ReconcileScheduler } from './model/reconcile-scheduler.js';
 import type { Machine, MemberSettings } from './model/settings.js';
-import { InternalUsers } from './model/internal-users.js';
-import { StatusConditionLog } from './status-condition-log.js';
-import { executeAdminCommand, LOSSY_COMMANDS, type AdminContext } from './admin-commands.js';
+import { handleAdminCommand, type AdminContext } from './admin-commands.js';
 import { membersToWatch } from './decisions/watched-members.js';
-import { buildLocalReport, type MemberComponents } from './local-status-report.js';
-import { PeerPort } from './peers/peer-port.js';
-import type { PeersOwner } from './peers/peer-stream.js';
-import { Peers } from './peers/peers.js';
-import type { AdminCallback, AdminRequest } from './peers/protocol.js';
-import { RepairController } from './repair/repair-controller.js';
-import type { Servers } from './supervision/servers.js';
-import { ShardServers } from './supervision/shard-servers.js';
-import { SingleServer } from './supervision/single-server.js';
+import { buildLocalReport } from './local-status-report.js';
 import { BUSY_CHECK_MS, HEARTBEAT_MS, RECONCILE_RETRY_MS } from './timeouts.js';
+import { MemberComponents } from './member-components.js';
 
 export class Member {
   /** Set while the member waits for its turn to shut down. Published in the report. */
@@ -78,30 +49,7 @@ export class Member {
   /** Set by the backup component. Published in the report. */
   backup: Report['backup'];
   readonly schedule: ReconcileScheduler;
-  private readonly log: Logger;
-  private readonly memberDirectory: MemberDirectory;
-  private readonly runId: string;
-  private readonly users: InternalUsers;
-  private readonly ledger: ConfigLedger;
-  private readonly accessCoordinator: AccessCoordinator;
-  private readonly secretController: SecretRotationController;
-  private readonly passwords: Passwords;
-  private readonly conditions: StatusConditionLog;
-  private readonly groupLogger: GroupLogger;
-  private readonly peers: Peers;
-  private readonly exchange: PeerExchange;
   private readonly silentBackups = new SilentBackups();
-  private readonly relay: TunnelRelay;
-  private readonly port: PeerPort;
-  private readonly servers: Servers;
-  private admissionController: AdmissionController;
-  private readonly repair: RepairController;
-  private readonly addresses: KnownAddresses;
-  private readonly partitionGuard: PartitionGuard;
-  private readonly formationController: GroupFormationController;
-  private readonly departure: MemberRemovalController;
-  private readonly datasets: DatasetIdentityController;
-  private readonly generations: VolumeRollbackDetector;
   private readonly components: MemberComponents;
   private listener: Listener | null = null;
   private ticker: Timer | null = null;
@@ -122,166 +70,35 @@ export class Member {
     private readonly settings: MemberSettings,
     private readonly onStopped: (error: ServeError | null) => void,
   ) {
-    const { platform, network } = machine;
-    this.log = machine.logOf('member');
-    const schedule = (this.schedule = new ReconcileScheduler(platform, () => this.reconcile()));
-    this.memberDirectory = new MemberDirectory(platform, settings, this.log);
-    this.memberDirectory.onSaved = schedule.onEvent;
-    this.addresses = new KnownAddresses(platform, join(settings.directory, MEMBER_DIRECTORY), settings);
-    this.runId = platform.random.hex(40);
-    this.users = new InternalUsers(platform.hash, () => this.memberDirectory.keyring);
-    this.ledger = new ConfigLedger(platform, settings, this.log, this.schedule.onEvent);
-    this.secretController = new SecretRotationController(platform, this.memberDirectory, this.log, schedule);
-    this.passwords = new Passwords(platform, settings, this.ledger, schedule);
-    this.conditions = new StatusConditionLog(schedule, this.log);
-    this.groupLogger = new GroupLogger(platform.clock, this.log);
-    const markerFile =
-      settings.markerFile === undefined
-        ? null
-        : new MarkerFile(platform.disk, settings.markerFile, settings.self, this.log);
-    const datasets = (this.datasets = new DatasetIdentityController(
-      platform,
-      this.memberDirectory,
-      markerFile,
-      this.log,
-      schedule,
-    ));
-    const generations = (this.generations = new VolumeRollbackDetector(
-      platform,
-      this.memberDirectory,
-      this.log,
-    ));
-    const { peerConnections } = settings.limits ?? UNLIMITED_PROCESS;
-    this.relay = new TunnelRelay({
-      network,
-      users: this.users,
-      acceptsUser: (login) => this.exchange.acceptsUser(login),
-      schedule,
-      groupView: () => (this.servers.haveStarted ? this.groupView : null),
-      addressOfNode: (id) => this.proxy?.addressOfNode(id),
-      onRequested: () =>
-        this.servers.supervisors.forEach(({ fitness }) => fitness.links.checkNewConnection()),
+    this.components = new MemberComponents(machine, settings, {
+      report: () => this.report,
+      groupView: () => this.groupView,
+      reconcile: () => this.reconcile(),
+      executeAdminCommand: (request, done) => handleAdminCommand(() => this.adminContext(), request, done),
+      stop: (error) => this.stop(error),
     });
-    this.port = new PeerPort(
-      platform.timers,
-      (request, reply) => this.exchange.respond(request, reply),
-      peerConnections,
-      () => this.servers.single?.controller?.witness ?? null,
-      this.relay,
-    );
-    const owner = this.peersOwner();
-    this.peers = new Peers(
-      { clock: platform.clock, timers: platform.timers, network },
-      {
-        ...owner,
-        request: (receiver) => this.exchange.request(receiver, true),
-        handleResponse: (response) => this.exchange.handleResponse(response),
-      },
-    );
-    this.accessCoordinator = new AccessCoordinator({
-      platform,
-      self: settings.self,
-      log: this.log,
-      ledger: this.ledger,
-      peers: this.peers,
-      schedule,
-      flagLines: flagLinesOf(settings),
-      checkLeadership: (name, shard, callback) => this.exchange.checkLeadership(name, shard, callback),
-      onChange: owner.onChange,
-    });
-    const { runId, memberDirectory, users, passwords, ledger, accessCoordinator, peers } = this;
-    this.exchange = new PeerExchange(
-      {
-        machine,
-        settings,
-        runId,
-        memberDirectory,
-        users,
-        passwords,
-        ledger,
-        accessCoordinator,
-        peers,
-        generations,
-        schedule,
-      },
-      {
-        report: () => this.report,
-        hasComponents: () => this.servers.haveStarted,
-        offset: () => this.servers.single?.server?.view?.shared.offset ?? null,
-        push: (topic) => this.port.push(topic),
-        proxy: () => this.proxy,
-        recordExpectedDataset: (id) => datasets.recordExpectedDataset(id),
-        recordServedDataset: (id) => datasets.recordServedDataset(id),
-        executeAdminCommand: (request, done) => this.handleAdminCommand(request, done),
-      },
-    );
-    const context = {
-      machine,
-      settings,
-      memberDirectory,
-      serverFiles: memberDirectory,
-      log: this.log,
-      onChange: owner.onChange,
-    };
-    this.admissionController = this.createAdmissionController();
-    this.repair = new RepairController(context);
-    this.partitionGuard = new PartitionGuard(schedule, peers, settings.downAfterMs, this.log, (error) =>
-      this.stop(error),
-    );
-    this.departure = new MemberRemovalController(this.memberDirectory, this.log);
-    this.servers = new (isSharded(settings.list) ? ShardServers : SingleServer)({
-      ...context,
-      users,
-      passwords,
-      ledger,
-      accessCoordinator,
-      peers,
-      schedule,
-      repair: this.repair,
-      fileUsers: this.exchange.fileUsers,
-      lastResponseAtMs: (name) => peers.lastResponseAtMs(name),
-      onFailure: (error) => this.stop(error),
-    });
-    this.formationController = new GroupFormationController(
-      { ...context, peers, markerFile, repair: this.repair, unlistedMembers: this.exchange.unlistedMembers },
-      { onConflict: (error) => this.stop(error) },
-    );
-    const { addresses, formationController, conditions, exchange, servers } = this;
-    this.components = {
-      ...context,
-      runId,
-      passwords,
-      ledger,
-      accessCoordinator,
-      peers,
-      addresses,
-      formationController,
-      datasets,
-      notes: conditions,
-      exchange,
-      servers,
-      repair: this.repair,
-    };
+    const { schedule, memberDirectory } = this.components;
+    this.schedule = schedule;
     if (memberDirectory.stateProblem === null) checkMemberDirectory(memberDirectory, settings);
   }
 
   get isReady(): boolean {
-    return this.phase === 'running' && this.servers.isReady;
+    return this.phase === 'running' && this.components.servers.isReady;
   }
 
   /** Whether the other members have removed this member from their lists, but may still need its vote. */
   get isDeparting(): boolean {
-    return this.departure.isUnderWay;
+    return this.components.departure.isUnderWay;
   }
 
   /** Whether the member has no group yet, or a group that is withheld from clients because of evidence of existing data. */
   get isUndecided(): boolean {
-    return this.formationController.isUndecided;
+    return this.components.formationController.isUndecided;
   }
 
   /** @param evidence null if the backup location is empty */
   setBackupEvidence(evidence: DataEvidence | null): void {
-    this.formationController.backupEvidence = evidence;
+    this.components.formationController.backupEvidence = evidence;
     this.schedule.onEvent();
   }
 
@@ -300,19 +117,20 @@ export class Member {
 
   /** The reports of the other members that are reachable. */
   get otherReports(): Report[] {
-    return this.peers.reports;
+    return this.components.peers.reports;
   }
 
   /** Requests new reports from the other members. The returned function tells whether all reports are newer than this call. */
   refreshReports(): () => boolean {
-    const first = this.peers.beginRound();
+    const { peers } = this.components;
+    const first = peers.beginRound();
     return () =>
-      [...this.peers.contacts.values()].every(({ kind, round }) => kind !== 'answered' || round >= first);
+      [...peers.contacts.values()].every(({ kind, round }) => kind !== 'answered' || round >= first);
   }
 
   /** Requests new reports, and calls back when even the absent members have had a moment to respond. */
   afterRound(callback: () => void): void {
-    this.peers.afterRound(callback);
+    this.components.peers.afterRound(callback);
   }
 
   /** Calls back after each reconciliation, until the returned function is called. */
@@ -322,31 +140,31 @@ export class Member {
   }
 
   get proxy(): Proxy | null {
-    return this.servers.proxy;
+    return this.components.servers.proxy;
   }
 
   /** The credentials for monitoring. Null while the member does not participate in a group, because it may lack the group's secret. */
   get observerLogin(): Credentials | null {
-    return this.servers.haveStarted ? this.users.loginOf('observer') : null;
+    return this.components.servers.haveStarted ? this.components.users.loginOf('observer') : null;
   }
 
   /** The SHA-256 of each password that clients may use. */
   get acceptedPasswordHashes(): readonly string[] {
-    return this.passwords.acceptedHashes;
+    return this.components.passwords.acceptedHashes;
   }
 
   start(): void {
+    const { log, memberDirectory, port } = this.components;
     const { platform } = this.machine;
     const { self, bindHost, listenTls, list } = this.settings;
     const address = { host: bindHost, port: addressOf(self, 'peers').port };
-    const onFailure = (error: Error): void =>
-      this.log.verbose(`No TLS connection with a peer: ${error.message}`);
+    const onFailure = (error: Error): void => log.verbose(`No TLS connection with a peer: ${error.message}`);
     const options = listenTls === null ? {} : { tls: { settings: listenTls, onFailure } };
-    this.log.notice(`This member is ${self}. ${describeGuarantees(list, this.memberDirectory.state.group)}`);
+    log.notice(`This member is ${self}. ${describeGuarantees(list, memberDirectory.state.group)}`);
     listeningOnAll(platform.network, this.settings).listen(
       address,
       options,
-      (connection) => this.port.accept(connection),
+      (connection) => port.accept(connection),
       (error, listener) => {
         if (listener === null)
           return this.stop(
@@ -364,58 +182,44 @@ export class Member {
   }
 
   stop(error: ServeError | null = null): void {
+    const { formationController, port, servers, peers } = this.components;
     if (this.phase === 'stopping') return;
     this.phase = 'stopping';
-    this.formationController.close();
+    formationController.close();
     this.publish();
     const finish = (): void => {
       this.listener?.close();
       this.ticker?.cancel();
-      this.port.close();
-      this.servers.close();
-      this.admissionController.close();
+      port.close();
+      servers.close();
+      this.components.admissionController.close();
       this.schedule.close();
-      this.peers.watch([]);
+      peers.watch([]);
       this.onStopped(error);
     };
-    this.servers.stop(finish);
-  }
-
-  private peersOwner(): PeersOwner {
-    return { request: (receiver) => this.exchange.request(receiver), onChange: this.schedule.onEvent };
-  }
-
-  private createAdmissionController(): AdmissionController {
-    const { machine, settings, memberDirectory, log, schedule } = this;
-    const onSecretChange = (): void => {
-      this.peers.watch([]);
-      this.schedule.onEvent();
-    };
-    return new AdmissionController(
-      { machine, settings, memberDirectory, log, schedule },
-      { ...this.peersOwner(), onSecretChange, localRunId: this.runId },
-    );
+    servers.stop(finish);
   }
 
   private reconcile(): void {
+    const { peers, servers, accessCoordinator } = this.components;
     const { schedule, settings } = this;
     if (this.listener === null) return;
     this.isSettled = false;
     settings.list = settings.currentList?.() ?? settings.list;
     this.silentBackups.update(
       settings.list.names.filter((name) => name !== settings.self),
-      this.peers.reports,
+      peers.reports,
     );
     this.reconcileMembership();
     this.publish();
-    const isAnySlow = this.servers.supervisors.some(({ stallMonitor }) => stallMonitor.isSlowOrStalled);
-    if (!this.isSettled || isAnySlow || this.accessCoordinator.hasWork)
+    const isAnySlow = servers.supervisors.some(({ stallMonitor }) => stallMonitor.isSlowOrStalled);
+    if (!this.isSettled || isAnySlow || accessCoordinator.hasWork)
       schedule.wakeAt(schedule.monotonicMs() + RECONCILE_RETRY_MS);
   }
 
   private publish(): void {
-    if (this.exchange.publish(this.groupView)) this.schedule.resetBackoff();
-    this.admissionController.selfProbes.refresh();
+    if (this.components.exchange.publish(this.groupView)) this.schedule.resetBackoff();
+    this.components.admissionController.selfProbes.refresh();
     for (const subscriber of this.subscribers) subscriber();
   }
 
@@ -426,21 +230,22 @@ export class Member {
     const ticksPerHeartbeat = Math.ceil(HEARTBEAT_MS / checkMs);
     let ticks = 0;
     this.ticker = this.machine.platform.timers.every(Math.floor(HEARTBEAT_MS / ticksPerHeartbeat), () => {
-      for (const { stallMonitor } of this.servers.supervisors)
+      for (const { stallMonitor } of this.components.servers.supervisors)
         if (stallMonitor.readWorkHeartbeat()) this.schedule.onEvent();
       if (++ticks % ticksPerHeartbeat === 0) this.heartbeat();
     });
   }
 
   private heartbeat(): void {
+    const { servers, peers, admissionController, generations } = this.components;
     const { settings } = this;
-    const { supervisors } = this.servers;
-    this.peers.heartbeat();
-    this.admissionController.selfProbes.heartbeat();
+    const { supervisors } = servers;
+    peers.heartbeat();
+    admissionController.selfProbes.heartbeat();
     const isQuiet = this.isSettled && (this.proxy?.counters.clients ?? 0) === 0;
     for (const supervisor of supervisors) supervisor.heartbeat(this.phase === 'running', isQuiet);
-    if (this.phase === 'running' && this.servers.haveStarted && this.peers.reports.length > 0)
-      this.generations.heartbeat(this.peers.contacts, this.servers.activity);
+    if (this.phase === 'running' && servers.haveStarted && peers.reports.length > 0)
+      generations.heartbeat(peers.contacts, servers.activity);
     // Files and measurements change without an event, so the heartbeat polls them.
     this.schedule.sample([
       settings.passwords(),
@@ -450,18 +255,16 @@ export class Member {
   }
 
   private reconcileMembership(): void {
-    for (const { server, shard } of this.servers.supervisors)
-      this.exchange.slowLog.addLocal(
-        server?.view?.slowLog ?? null,
-        serverName(this.settings.self, shard?.number),
-      );
+    const { servers, exchange, memberDirectory, repair, addresses, peers } = this.components;
+    for (const { server, shard } of servers.supervisors)
+      exchange.slowLog.addLocal(server?.view?.slowLog ?? null, serverName(this.settings.self, shard?.number));
     this.reconcileAccess();
     if (this.phase === 'stopping') return;
-    this.servers.watch(this.groupView?.localMember ?? this.report, this.groupView);
-    const { group } = this.memberDirectory.state;
+    servers.watch(this.groupView?.localMember ?? this.report, this.groupView);
+    const { group } = memberDirectory.state;
     this.directoryError = null;
     try {
-      if (this.repair.tryRecoverState()) this.resume();
+      if (repair.tryRecoverState()) this.resume();
       else if (group === null) this.reconcileFormation();
       else this.reconcileGroup(group);
     } catch (error) {
@@ -472,17 +275,18 @@ export class Member {
       this.directoryError = { title: 'A member cannot use its data directory', text, command: null };
       this.reportConditions([]);
     }
-    this.addresses.follow(this.peers.contacts, this.exchange.unlistedMembers.names);
+    addresses.follow(peers.contacts, exchange.unlistedMembers.names);
   }
 
   private reconcileAccess(): void {
-    const { group } = this.memberDirectory.state;
-    for (const { access, server } of this.servers.supervisors) access.attach(server);
-    const groupView = (this.groupView = group && new GroupView(this.report, group, this.peers.contacts));
+    const { memberDirectory, servers, peers, accessCoordinator } = this.components;
+    const { group } = memberDirectory.state;
+    for (const { access, server } of servers.supervisors) access.attach(server);
+    const groupView = (this.groupView = group && new GroupView(this.report, group, peers.contacts));
     // A server's clock must be corrected before the access coordinator lets the server accept clients.
     if (groupView !== null)
-      for (const { supervisor, local } of this.servers.placedIn(groupView)) supervisor.followMaster(local);
-    this.accessCoordinator.reconcile(groupView);
+      for (const { supervisor, local } of servers.placedIn(groupView)) supervisor.followMaster(local);
+    accessCoordinator.reconcile(groupView);
   }
 
   /**
@@ -490,64 +294,67 @@ export class Member {
    * @throws ServeError
    */
   private resume(): void {
-    this.log.notice(`${this.memberDirectory.statePath} is valid again.`);
-    this.admissionController.close();
-    this.admissionController = this.createAdmissionController();
-    checkMemberDirectory(this.memberDirectory, this.settings);
-    this.peers.watch([]);
+    const { log, memberDirectory, peers } = this.components;
+    log.notice(`${memberDirectory.statePath} is valid again.`);
+    this.components.renewAdmissionController();
+    checkMemberDirectory(memberDirectory, this.settings);
+    peers.watch([]);
     this.schedule.onEvent();
   }
 
   private reconcileFormation(): void {
+    const { peers, formationController } = this.components;
     const { self, list } = this.settings;
-    this.peers.watch(list.names.filter((name) => name !== self));
-    if (this.formationController.isBusy) return;
-    this.formationController.searchFiles();
-    const conditions = this.formationController.reconcile(this.report);
+    peers.watch(list.names.filter((name) => name !== self));
+    if (formationController.isBusy) return;
+    formationController.searchFiles();
+    const conditions = formationController.reconcile(this.report);
     if (conditions === null) this.reportConditions([]);
-    else this.conditions.replace(conditions);
+    else this.components.conditions.replace(conditions);
   }
 
   private reconcileGroup(group: Group): void {
-    const { settings, servers, admissionController } = this;
-    const groupView = new GroupView(this.report, group, this.peers.contacts);
+    const { settings, servers, peers, exchange, relay, groupLogger, partitionGuard } = this.components;
+    const { admissionController, departure, generations, datasets } = this.components;
+    const { secretController, passwords, users } = this.components;
+    const groupView = new GroupView(this.report, group, peers.contacts);
     const formerNames = admissionController.formerNames.filter((name) => name !== settings.self);
-    this.peers.watch([
-      ...membersToWatch(groupView, this.exchange.unlistedMembers.names),
+    peers.watch([
+      ...membersToWatch(groupView, exchange.unlistedMembers.names),
       ...formerNames,
-      ...this.departure.successors,
+      ...departure.successors,
     ]);
     if (this.phase === 'retired') return;
     if (groupView.isInWrongGroup) return this.stop(this.wrongGroupError());
-    const isBehind = this.secretController.adopt(groupView.contacts);
+    const isBehind = secretController.adopt(groupView.contacts);
     if (!servers.haveStarted) return isBehind ? undefined : this.startIfAdmitted(groupView);
     if (!isBehind && !admissionController.staysAdmitted(groupView)) return this.withdraw();
-    if (this.generations.isRolledBack(groupView.contacts)) return this.withdraw();
-    this.passwords.learn(groupView);
-    this.users.recordPasswords(this.passwords.acceptedHashes);
+    if (generations.isRolledBack(groupView.contacts)) return this.withdraw();
+    passwords.learn(groupView);
+    users.recordPasswords(passwords.acceptedHashes);
     const { proxy } = servers;
     const conditions = servers.reconcile(groupView);
     const processes = servers.supervisors.flatMap(({ server }) => server ?? []);
-    const datasetConditions = this.datasets.reconcile(groupView, processes);
-    this.secretController.reconcile(groupView, this.passwords.retirements);
+    const datasetConditions = datasets.reconcile(groupView, processes);
+    secretController.reconcile(groupView, passwords.retirements);
     this.isSettled = servers.areServing('every') && groupView.health === 'healthy';
     this.reportConditions([
       ...datasetConditions,
       ...conditions,
-      ...this.relay.conditions,
+      ...relay.conditions,
       ...admissionController.conditions,
       ...peerConditions(groupView),
-      ...this.exchange.unlistedMembers.conditions(groupView),
+      ...exchange.unlistedMembers.conditions(groupView),
     ]);
-    this.groupLogger.reconcile(groupView, proxy?.counters.pausedMs ?? 0);
+    groupLogger.reconcile(groupView, proxy?.counters.pausedMs ?? 0);
     if (settings.refusesWhenCutOff === true && proxy !== null)
-      this.partitionGuard.reconcile(groupView, servers.areServing('some'), proxy);
-    if (this.departure.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
+      partitionGuard.reconcile(groupView, servers.areServing('some'), proxy);
+    if (departure.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
   }
 
   private startIfAdmitted(groupView: GroupView): void {
-    const { admissionController } = this;
-    const isHeldBack = this.departure.blocksStart(groupView);
+    const { admissionController, departure, servers, generations, passwords } = this.components;
+    const isHeldBack = departure.blocksStart(groupView);
     if (!admissionController.admits(groupView))
       return this.reportConditions(
         admissionController.blocker === null
@@ -555,26 +362,29 @@ export class Member {
           : [],
       );
     if (isHeldBack) return this.reportConditions([]);
-    const blockers = this.departure.prepareReturn(groupView);
+    const blockers = departure.prepareReturn(groupView);
     if (blockers !== null) return this.reportConditions(blockers);
     // Adopts the newest layout first, because a server that the group has removed in the meantime must not start.
-    if (this.servers.layouts?.adopt(groupView) === true) return;
-    if (this.generations.isRolledBack(groupView.contacts)) {
-      if (!this.generations.isIdle) return;
-      this.generations.distrustFiles(groupView.contacts);
+    if (servers.layouts?.adopt(groupView) === true) return;
+    if (generations.isRolledBack(groupView.contacts)) {
+      if (!generations.isIdle) return;
+      generations.distrustFiles(groupView.contacts);
     }
-    this.passwords.learn(groupView);
-    this.servers.start(groupView.group);
+    passwords.learn(groupView);
+    servers.start(groupView.group);
     this.schedule.onEvent();
   }
 
   private get blocker(): Blocker | undefined {
-    return this.admissionController.blocker ?? this.repair.blocker ?? this.directoryError ?? undefined;
+    const { admissionController, repair } = this.components;
+    return admissionController.blocker ?? repair.blocker ?? this.directoryError ?? undefined;
   }
 
   private reportConditions(conditions: readonly MemberCondition[]): void {
     const { blocker } = this;
-    this.conditions.replace(blocker === undefined ? conditions : [blockerCondition(blocker), ...conditions]);
+    this.components.conditions.replace(
+      blocker === undefined ? conditions : [blockerCondition(blocker), ...conditions],
+    );
   }
 
   private wrongGroupError(): ServeError {
@@ -586,33 +396,15 @@ export class Member {
   private withdraw(): void {
     this.phase = 'retired';
     this.reportConditions([]);
-    this.servers.stop(() => {
+    this.components.servers.stop(() => {
       if (this.phase !== 'retired') return;
-      this.servers.reset();
+      this.components.servers.reset();
       this.phase = 'running';
     });
   }
 
-  private handleAdminCommand(request: AdminRequest, done: AdminCallback): void {
-    if (!LOSSY_COMMANDS.includes(request.order))
-      return executeAdminCommand(this.adminContext(), request, done);
-    // Refreshes the reports first, because a member with more of the data may have returned since the last ones.
-    this.peers.afterRound(() =>
-      executeAdminCommand(this.adminContext(), request, (refusal, results) =>
-        refusal === null ? this.datasets.recordLoss(() => done(null, results)) : done(refusal),
-      ),
-    );
-  }
-
   private adminContext(): AdminContext {
-    const { report, secretController, admissionController } = this;
-    return {
-      ...this.components,
-      report,
-      secretController,
-      admissionController,
-      isRunning: this.phase === 'running',
-      onChange: this.schedule.onEvent,
-    };
+    const { components, report, phase, schedule } = this;
+    return { ...components, report, isRunning: phase === 'running', onChange: schedule.onEvent };
   }
 }

@@ -4,7 +4,7 @@ import { TlsFileError, withTlsFiles } from '../../client/tls-files.js';
 import { withoutPasswords } from '../../base/config/password-redaction.js';
 import { VEDETTE_VERSION } from '../../base/config/version.js';
 import { decodeEscaping } from '../../base/platform/surrogate-escape.js';
-import type { Platform } from '../../base/platform/platform.js';
+import type { Platform, Disk } from '../../base/platform/platform.js';
 import { supportsEscapeCodes, type Terminal } from '../../base/platform/terminal.js';
 import { bytesFromText, isWord, splitArgs } from '../../base/resp/ascii.js';
 import { runClusterManager } from './cluster/program.js';
@@ -14,7 +14,6 @@ import { HelpLoader } from './help/help-loader.js';
 import { History } from './history.js';
 import { helpText, InteractiveSession } from './interactive.js';
 import { LoginSource } from './logins.js';
-import { evalCommand } from './modes/eval.js';
 import { chosenMode } from './modes/index.js';
 import { parseCommandLine, type CliOptions } from './options.js';
 import { writeStyledText } from './styled-text.js';
@@ -24,6 +23,10 @@ import { Preferences } from './preferences.js';
 import type { FormatOptions } from './reply-format.js';
 import { defaultCaFile, type TlsOptions } from './tls-options.js';
 import { USAGE } from './usage.js';
+import { systemErrorText } from '../../base/platform/system-errors.js';
+
+/** Separates the keys from the other arguments. */
+const SEPARATOR = ',';
 
 const PASSWORD_WARNING =
   "Warning: Using a password with '-a' or '-u' option on the command line interface may not be safe.\n";
@@ -195,4 +198,21 @@ function readInput(terminal: Terminal): Promise<string> {
 function unquoteAll(args: readonly string[]): string[] | null {
   const parsedArgs = args.map(splitArgs);
   return parsedArgs.every((found) => found?.length === 1) ? parsedArgs.flatMap((found) => found ?? []) : null;
+}
+
+/**
+ * `--eval script.lua key ... , argument ...`
+ * @throws CliError when the file cannot be read
+ */
+function evalCommand(disk: Disk, path: string, args: readonly string[]): string[] {
+  let script;
+  try {
+    script = disk.readFileSync(path).latin1Slice();
+  } catch (error) {
+    throw new CliError(`Can't open file '${path}': ${systemErrorText(error as Error)}`);
+  }
+  const separator = args.indexOf(SEPARATOR);
+  const keys = separator === -1 ? args : args.slice(0, separator);
+  const rest = separator === -1 ? [] : args.slice(separator + 1);
+  return ['EVAL', script, String(keys.length), ...keys, ...rest];
 }

@@ -9,7 +9,11 @@ import type { Terminal } from '../../base/platform/terminal.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 import { ServeError } from '../../member/model/errors.js';
 import { LabError } from '../topologies/errors.js';
-import { refuseRepeatedOptions } from './repeated-option-check.js';
+
+const DATA_SELECTING_OPTIONS: ReadonlySet<string> = new Set([
+  ...['from', 'to', 'to-file', 'until', 'match', 'server', 'name', 'key', 'slot', 'keep', 'out'],
+  ...['backup', 'backup-keep', 'dir', 'config', 'sentinel-config', 'members', 'witness'],
+]);
 
 const OTHER_EXECUTABLES = `
 Other executables, each with its own --help:
@@ -69,4 +73,21 @@ function isMeantAsHost(program: Command, args: readonly string[]): boolean {
     .flatMap((command) => [command, ...command.commands])
     .map((command) => command.name());
   return args.slice(args.indexOf('-h') + 1).some((word) => !names.includes(word));
+}
+
+/**
+ * Refuses repeated options that select data, because Commander keeps only the last value, which would silently omit some of the data.
+ * Applies to subcommands too. An option may repeat the same value, and options that collect their values are exempt.
+ */
+function refuseRepeatedOptions(command: Command): void {
+  for (const option of command.options) {
+    if (!DATA_SELECTING_OPTIONS.has(option.name()) || option.description.includes('may be repeated'))
+      continue;
+    let first: string | undefined;
+    command.on(`option:${option.name()}`, (value: string) => {
+      if ((first ??= value) !== value)
+        command.error(`error: ${option.long} takes one value, and was given '${first}' and '${value}'`);
+    });
+  }
+  for (const subcommand of command.commands) refuseRepeatedOptions(subcommand);
 }

@@ -9,7 +9,6 @@ import { endpointHost, endpointIp, endpointPort, type EndpointType } from '../en
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
 import type { SlotRange } from '../view/slots.js';
-import { healthText, isServingReplica, replicationOffsetOf } from './node-health.js';
 import {
   QUERY_WHILE_LOADING_FLAGS,
   NONDETERMINISTIC,
@@ -134,4 +133,19 @@ function writeShardsNode(client: Client, node: KnownNode, context: SubcommandCon
     'replication-offset': replicationOffsetOf(node, context),
     health: healthText(node, context),
   });
+}
+
+/** The replication offset; 0: a replica that never had a dataset. */
+function replicationOffsetOf(node: KnownNode, { actions }: SubcommandContext): number {
+  return node === actions.view.myself ? actions.offset : node.replicationOffset;
+}
+
+/** Whether CLUSTER SLOTS lists a replica. */
+function isServingReplica(node: KnownNode, context: SubcommandContext): boolean {
+  return node.health !== 'failed' && replicationOffsetOf(node, context) !== 0;
+}
+
+function healthText(node: KnownNode, context: SubcommandContext): 'fail' | 'loading' | 'online' {
+  if (node.health === 'failed') return 'fail';
+  return !node.isMaster && replicationOffsetOf(node, context) === 0 ? 'loading' : 'online';
 }

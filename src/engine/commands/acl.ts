@@ -14,13 +14,13 @@ import {
   ACL_CATEGORIES,
   withSubcommands,
   type CommandFlag,
-  type CommandHandler,
   type CommandSpec,
 } from '../server/dispatch/command.js';
 import { parseInteger } from './arguments.js';
 import { wrongArgumentCount } from './error-texts.js';
 import { writeHelp } from './help.js';
 import { subcommandError } from './subcommand-error.js';
+import { subcommandsWith } from './subcommands.js';
 
 const NO_ACL_FILE =
   'ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration.';
@@ -209,26 +209,7 @@ const FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
 const ADMIN_FLAGS: readonly CommandFlag[] = ['admin', ...FLAGS];
 const EVERYWHERE: readonly string[] = ['request_policy:all_nodes', 'response_policy:all_succeeded'];
 
-function subcommand(
-  name: string,
-  arity: number,
-  summary: string,
-  handler: CommandHandler,
-  details: Partial<CommandSpec> = {},
-): CommandSpec {
-  const flags = ADMIN_FLAGS;
-  return {
-    name,
-    summary,
-    since: '6.0.0',
-    group: 'server',
-    complexity: 'O(1)',
-    arity,
-    flags,
-    ...details,
-    handler,
-  };
-}
+const subcommand = subcommandsWith({ since: '6.0.0', flags: ADMIN_FLAGS });
 
 const perUser = { complexity: 'O(N) in the users' } as const;
 

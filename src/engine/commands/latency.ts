@@ -9,11 +9,11 @@ import {
   withSubcommands,
   type Command,
   type CommandFlag,
-  type CommandHandler,
   type CommandSpec,
 } from '../server/dispatch/command.js';
 import { writeHelp } from './help.js';
 import { describeLatency, drawGraph } from './latency-report.js';
+import { subcommandsWith } from './subcommands.js';
 
 function latest(client: Client): void {
   const { reply, server } = client;
@@ -108,26 +108,7 @@ const REPORT_TIPS: readonly string[] = [
   'response_policy:special',
 ];
 
-function subcommand(
-  name: string,
-  arity: number,
-  summary: string,
-  handler: CommandHandler,
-  details: Partial<CommandSpec> = {},
-): CommandSpec {
-  return {
-    name,
-    summary,
-    since: '2.8.13',
-    group: 'server',
-    complexity: 'O(1)',
-    arity,
-    flags: FLAGS,
-    tips: REPORT_TIPS,
-    ...details,
-    handler,
-  };
-}
+const subcommand = subcommandsWith({ since: '2.8.13', flags: FLAGS, tips: REPORT_TIPS });
 
 export const latencyCommand: CommandSpec = {
   name: 'latency',

@@ -3,10 +3,11 @@ import { isWord } from '../../base/resp/ascii.js';
 import { writeMap, type ReplyMap } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
-import { keyAt, type CommandHandler, type CommandSpec } from '../server/dispatch/command.js';
+import { keyAt, type CommandSpec } from '../server/dispatch/command.js';
 import { integerArgument } from './arguments.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 import { writeHelp } from './help.js';
+import { subcommandsWith } from './subcommands.js';
 
 /** MEMORY DOCTOR checks nothing below this memory use. */
 const LITTLE_MEMORY_BYTES = 32 * 1024 * 1024;
@@ -126,24 +127,7 @@ const REPORT_TIPS: readonly string[] = [
   'response_policy:special',
 ];
 
-function subcommand(
-  name: string,
-  summary: string,
-  handler: CommandHandler,
-  details: Partial<CommandSpec> = {},
-): CommandSpec {
-  return {
-    name,
-    summary,
-    since: '4.0.0',
-    group: 'server',
-    complexity: 'O(1)',
-    arity: 2,
-    flags: [],
-    ...details,
-    handler,
-  };
-}
+const subcommand = subcommandsWith({ since: '4.0.0', flags: [] });
 
 export const memoryCommand: CommandSpec = {
   name: 'memory',
@@ -154,21 +138,21 @@ export const memoryCommand: CommandSpec = {
   arity: -2,
   flags: [],
   subcommands: [
-    subcommand('doctor', 'Puts what is unusual in words.', doctor, { tips: REPORT_TIPS }),
-    subcommand('help', 'Describes the subcommands.', help, { flags: ['loading', 'stale'] }),
+    subcommand('doctor', 2, 'Puts what is unusual in words.', doctor, { tips: REPORT_TIPS }),
+    subcommand('help', 2, 'Describes the subcommands.', help, { flags: ['loading', 'stale'] }),
     subcommand(
       'malloc-stats',
+      2,
       "Returns the allocator's own statistics.",
       (client) => client.reply.bulk('Stats not supported for the current allocator'),
       { tips: REPORT_TIPS },
     ),
-    subcommand('purge', 'Gives free memory back.', purge, {
+    subcommand('purge', 2, 'Gives free memory back.', purge, {
       tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
     }),
-    subcommand('stats', 'Returns where memory goes.', statistics, { tips: REPORT_TIPS }),
-    subcommand('usage', 'Returns what a key and its value take.', usage, {
+    subcommand('stats', 2, 'Returns where memory goes.', statistics, { tips: REPORT_TIPS }),
+    subcommand('usage', -3, 'Returns what a key and its value take.', usage, {
       syntax: 'key@0 [SAMPLES=count:integer]',
-      arity: -3,
       flags: ['readonly'],
       keys: [keyAt(2, 'RO')],
     }),

@@ -43,10 +43,10 @@ import type { CommandFlag, CommandHandler, CommandSpec } from '../../engine/serv
 import { FRAME_VERSION } from '../../base/multiplexing/frames.js';
 import { SUBFLOW_COUNT } from '../../base/multiplexing/subflow.js';
 import { MIN_PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-version.js';
-import { linkStateOf } from './proxy-link-states.js';
 import { notifyCheckpoint } from './messages/proxy-subscribers.js';
 import type { Sessions } from './sessions.js';
 import { formatToken, parseToken } from './session-token.js';
+import type { Clients } from '../../engine/server/clients/clients.js';
 
 const SESSION_VERSION = 3;
 const OLD_PROXY = `OLDRELEASE This proxy ${versionRefusal(MIN_PROTOCOL_VERSION - 1)}`;
@@ -329,4 +329,16 @@ function refuseConfirmOrEnd({ reply, session }: Client): void {
   reply.error(
     session === null ? 'ERR This connection has no session' : 'ERR value is not an integer or out of range',
   );
+}
+
+/** Describes the state of a connection at the server, for a proxy that receives nothing on it or has lost it. */
+function linkStateOf(clients: Clients, id: number): string {
+  const reason = clients.dismissalOf(id);
+  if (reason !== undefined) return `dismissed ${reason}`;
+  const client = clients.find(id);
+  if (client === undefined) return 'gone';
+  if (client.waitList !== null) return 'waiting queued';
+  const holdsReplies = client.heldBytes > 0 || (client.reply.pendingBytes > 0 && !client.isStalled);
+  const isWaiting = client.blocked !== null || client.postponed !== null || holdsReplies;
+  return isWaiting ? 'waiting' : `open ${client.totalBytesIn}`;
 }

@@ -10,7 +10,6 @@ import type { Hashing } from '../../base/platform/platform.js';
 import { memberName, type MemberName } from './member-list.js';
 
 export const STEPS = ['settled', 'offered', 'switched'] as const;
-export type Step = (typeof STEPS)[number];
 
 export const keyringShape = v.object({
   /** The digest of the group's first secret. A group that was separated from copied directories has a different one. */

@@ -29,7 +29,6 @@ import { FAILOVER_MARGIN_MS } from '../timeouts.js';
 import type { MasterAnnouncer } from './master-announcer.js';
 import { portCommands } from './commands.js';
 import type { SentinelPortContext } from './context.js';
-import { cutOffRefusal } from './partition-errors.js';
 import { infoSectionOf } from './reply-fields.js';
 import { DiscoveryUsers } from './discovery-users.js';
 import { ExternalReplicas } from './external-replicas.js';
@@ -37,6 +36,9 @@ import { MasterAddressQueries } from './master-address-queries.js';
 import { ReplicaRepointer } from './replica-repointer.js';
 import { SentinelModel, type MemberInstance, type Vote } from './sentinel-model.js';
 import { MEMBER_PROCESS_BYTES } from '../../instance/administration/member-protocol.js';
+import type { Command } from '../../engine/server/dispatch/command.js';
+
+const REASON = 'This member is cut off from its group, and cannot tell which server is the master';
 
 const ID_LENGTH = 40;
 
@@ -231,4 +233,24 @@ function respondingMembers(instances: ReadonlyMap<MemberName, MemberInstance>): 
   return [...instances.values()]
     .flatMap(({ name, silentSinceMs }) => (silentSinceMs === null ? [name] : []))
     .sort();
+}
+
+/**
+ * The errors with which a partitioned member makes client libraries try the next sentinel. AUTH, SENTINEL MASTERS and SENTINEL FAILOVER are
+ * never refused, because operators and `vedette status` need them when a group has lost its majority.
+ */
+function cutOffRefusal({ fullName }: Command): string | null {
+  switch (fullName) {
+    // Predis tries another sentinel only after this code.
+    case 'sentinel|get-master-addr-by-name':
+    case 'sentinel|get-primary-addr-by-name':
+      return `IDONTKNOW ${REASON}`;
+    // Lettuce moves on only if its handshake fails, and node-redis if SENTINEL MASTER does.
+    case 'hello':
+    case 'sentinel|master':
+    case 'sentinel|primary':
+      return `LOADING ${REASON}`;
+    default:
+      return null;
+  }
 }

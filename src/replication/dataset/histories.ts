@@ -15,17 +15,15 @@ export interface HistoryEnd {
 /** The last position that two datasets have in common. */
 export interface SharedPoint {
   readonly offset: number;
-  /** The index of the shared history in each list. */
+  /** The index of the shared history in the local list. */
   readonly localIndex: number;
-  readonly otherIndex: number;
 }
 
 /** The last position that two lists of histories share; null if they share none. Both lists have the newest history first. */
 export function sharedPoint(local: readonly HistoryEnd[], other: readonly HistoryEnd[]): SharedPoint | null {
   for (const [localIndex, { replid, end }] of local.entries()) {
-    const otherIndex = other.findIndex((history) => history.replid === replid);
-    if (otherIndex !== -1)
-      return { offset: Math.min(end, other[otherIndex].end) - 1, localIndex, otherIndex };
+    const shared = other.find((history) => history.replid === replid);
+    if (shared !== undefined) return { offset: Math.min(end, shared.end) - 1, localIndex };
   }
   return null;
 }

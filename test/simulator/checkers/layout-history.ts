@@ -30,7 +30,7 @@ export class LayoutHistory {
   /** Reads the layouts that the members have now. */
   findViolation(): { readonly rule: string; readonly report: string } | null {
     for (const [host, { member }] of this.world.machines) {
-      const memberDirectory = member?.['memberDirectory'];
+      const memberDirectory = member?.['components'].memberDirectory;
       const stored = memberDirectory?.state.group?.layout ?? null;
       if (memberDirectory === undefined || stored === null || this.seen.has(stored)) continue;
       this.seen.add(stored);

@@ -98,9 +98,13 @@ test('saved writes and files of an operator outlast the expiry of a removed serv
     disk.put(`${removed}/${name}`, 'data');
   const { member, process } = world.machine('a');
   const { config } = member!['settings'];
-  new ShardDirectories(process, member!['memberDirectory'], DIRECTORY, config, member!['log']).reconcile(
-    true,
-  );
+  new ShardDirectories(
+    process,
+    member!['components'].memberDirectory,
+    DIRECTORY,
+    config,
+    member!['components'].log,
+  ).reconcile(true);
   // The deletion does not block the member.
   expect(disk.status(removed)).not.toBeNull();
   world.until(() => disk.status(removed) === null, LIMIT_MS);

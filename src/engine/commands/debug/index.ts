@@ -6,7 +6,7 @@
  */
 import { TypeCode } from '../../../data/keyspace/value.js';
 import { typeOf } from '../../../data/value-types/index.js';
-import { setText } from '../../../data/value-types/string/string.js';
+import { setText, textOf } from '../../../data/value-types/string/string.js';
 import type { Request } from '../../../base/resp/request.js';
 import { isWord, quoteBytes, toLowerAscii } from '../../../base/resp/ascii.js';
 import { parseDouble } from '../../../base/resp/numbers.js';
@@ -17,9 +17,13 @@ import { integerArgument } from '../arguments.js';
 import { DATABASE_OUT_OF_RANGE, NO_SUCH_KEY } from '../error-texts.js';
 import { writeHelp } from '../help.js';
 import { subcommandError } from '../subcommand-error.js';
-import { addressOfValue } from './value-address.js';
 import { digestOfDatabases, digestOfEntry } from './digest.js';
 import { EXAMPLE_TYPES, writeExample } from './protocol.js';
+import type { Entry } from '../../../data/keyspace/entry.js';
+import { hashKey } from '../../../data/keyspace/store/key-hash.js';
+
+/** The base of the addresses, so that they look like pointers. */
+const BASE = 0x7f0000000000;
 
 const NOT_ALLOWED =
   'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
@@ -320,3 +324,15 @@ export const debugCommand: CommandSpec = {
   flags: ['admin', 'noscript', 'loading', 'stale'],
   handler: debug,
 };
+
+/**
+ * The "address" that DEBUG OBJECT shows. Tests need a text that stays the same while a value is changed in place and
+ * differs after another value has replaced it.
+ */
+function addressOfValue(entry: Entry): string {
+  const encoding = typeOf(entry).encoding(entry);
+  // Redis changes all values in place except embedded strings.
+  const content = encoding === 'embstr' ? textOf(entry) : encoding;
+  const { hashSeed } = entry.limits;
+  return (BASE + ((hashKey(entry.key, hashSeed) + hashKey(content, hashSeed)) >>> 0) * 16).toString(16);
+}

@@ -5,7 +5,8 @@ import type { Database } from '../../../data/keyspace/database.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
 import { listedValue, type InfoSection, type InfoWriter } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
-import { humanBytes, percentage, ratio } from './format.js';
+
+const UNITS = ['B', 'K', 'M', 'G', 'T', 'P'] as const;
 
 /** The number of keys from which the mean time to live is estimated. */
 const TTL_SAMPLES = 32;
@@ -203,4 +204,25 @@ function meanTtlMs({ table, expiringSize }: Database, nowMs: number): number {
   for (let i = 0; i < samples; i++)
     sum += Math.max(0, table.expireTimeAt(Math.floor(((i + 0.5) * expiringSize) / samples)) - nowMs);
   return Math.floor(sum / samples);
+}
+
+/** `1017.78K`: whole bytes below one kibibyte, larger amounts with two decimals. */
+function humanBytes(bytes: number): string {
+  let amount = bytes;
+  let unit = 0;
+  while (amount >= 1024 && unit < UNITS.length - 1) {
+    amount /= 1024;
+    unit++;
+  }
+  return unit === 0 ? `${Math.round(amount)}B` : `${amount.toFixed(2)}${UNITS[unit]}`;
+}
+
+/** Has two decimals, and is 0 if the total is 0. */
+function percentage(part: number, total: number): string {
+  return `${(total === 0 ? 0 : (part / total) * 100).toFixed(2)}%`;
+}
+
+/** Has two decimals, and is 0 if the divisor is 0. */
+function ratio(dividend: number, divisor: number): string {
+  return (divisor === 0 ? 0 : dividend / divisor).toFixed(2);
 }

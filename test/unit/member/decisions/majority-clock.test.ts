@@ -81,7 +81,7 @@ test('disputed clocks do not stop a majority for good', () => {
 test('a delayed heartbeat is not taken for a wrong clock', () => {
   const world = formed(THREE);
   world.advance(3000);
-  const peers = world.machine('a').member!['peers'];
+  const peers = world.machine('a').member!['components'].peers;
   const other = world.machine('b').member!.report.name;
   world.machine('b').process.stall(1800);
   expect(world.holdsWithin(() => Math.abs(peers.clockOffsetMs(other) ?? Infinity) > 100, 3000)).toBe(false);

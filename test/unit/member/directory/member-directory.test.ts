@@ -4,7 +4,7 @@ import { formed } from '../../../support/served-calls.js';
 
 test('two writes of a configuration take turns, and the later one stays', () => {
   const world = formed({ members: ['a'] });
-  const folder = world.machine('a').member!['memberDirectory'];
+  const folder = world.machine('a').member!['components'].memberDirectory;
   const events: unknown[] = [];
   world.virtualWorld.onSecondWriter = (text) => events.push(text);
   for (const epoch of [1, 2])
