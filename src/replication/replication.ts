@@ -305,16 +305,6 @@ export class Replication {
     this.consistency.start();
   }
 
-  /** Closes the link to the master and cancels all timers. The server closes the connections of the replicas. */
-  close(): void {
-    this.asReplica?.close();
-    this.fullSync.close();
-    this.failover.close();
-    this.groupSwitchover.close();
-    this.acknowledged.close();
-    this.group.close();
-  }
-
   adoptGroupPosition(): void {
     this.serverRole.adoptGroupPosition();
   }
@@ -359,10 +349,10 @@ export class Replication {
       reconnect: () => {
         // A snapshot transfer is not interrupted; the group checks the master after it. Nor is a switchover, whose new master polls on
         // another connection than the one on which this server waits for it.
-        if (this.asReplica?.progress !== null || this.failover.isSwitchingOver) return;
-        const { link } = this.asReplica;
-        link.reconnect();
-        link.shortenBackoff();
+        const { asReplica } = this;
+        if (asReplica === null || asReplica.progress !== null || this.failover.isSwitchingOver) return;
+        asReplica.link.reconnect();
+        asReplica.link.shortenBackoff();
       },
       follow: (master) => {
         if (this.ports.cluster !== null) return this.ports.cluster.follow(master);

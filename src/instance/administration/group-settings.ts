@@ -86,12 +86,6 @@ export class GroupSettings {
       if (after !== undefined || before?.words !== null) this.apply(subject, after?.words ?? null);
   }
 
-  problemOf([subject, words]: Assignment): string | null {
-    const { kind, name } = parseSubject(subject);
-    if (kind === 'user') return this.server.acl.problemOfRules(name, words);
-    return this.server.config.problemOfValue(name, words[0] ?? '');
-  }
-
   /** Redis lets the clients of a disabled user continue, but in a group the next failover would disconnect them anyway. */
   disconnectIfDisabled(name: string, requester: Client | null): void {
     const user = this.server.acl.find(name);

@@ -329,7 +329,7 @@ export class ManagedServer implements Administration {
 
   private applyInstruction(instruction: Instruction, values: GroupSettings): ServerStatus {
     const { server, gate, batches } = this;
-    const { ledger, confirms, isCutOff, trial, keptReplicas } = instruction;
+    const { ledger, confirms, isCutOff, keptReplicas } = instruction;
     const isKnown = instruction.runId === server.runId;
     if (isKnown && ledger !== undefined) {
       values.applyChanges(ledger.changes);
@@ -350,7 +350,6 @@ export class ManagedServer implements Administration {
       ...batches.status,
       files: isKnown ? undefined : values.files,
       harmful: values.harmful,
-      problems: trial?.map((assignment) => values.problemOf(assignment)),
     };
   }
 

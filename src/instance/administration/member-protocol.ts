@@ -56,8 +56,6 @@ export interface Instruction {
   readonly turn?: { readonly batch: number; readonly refusal: string | null };
   /** The group has stored the changes of this batch, or else their commands get this error. */
   readonly outcome?: { readonly batch: number; readonly problem: string | null };
-  /** Assignments to validate without applying them. */
-  readonly trial?: readonly Assignment[];
   /** Sent after a rotation of the secret. Replicas at other addresses than these have to log in again. */
   readonly keptReplicas?: readonly string[];
 }
@@ -81,8 +79,6 @@ export interface ServerStatus {
   readonly files?: readonly Assignment[];
   /** The users and directives whose lines in `--config` would stop the group. */
   readonly harmful: readonly string[];
-  /** For each assignment in the instruction's `trial`: its error, or null. */
-  readonly problems?: readonly (string | null)[];
 }
 
 /** Notifies a server that other servers were running a slow command `ageMs` ago. */
@@ -119,7 +115,6 @@ export const instructionShape: Shape<Instruction> = v.object({
   isCutOff: v.optional(v.boolean()),
   turn: v.optional(v.object({ batch: count, refusal: v.nullable(text) })),
   outcome: v.optional(v.object({ batch: count, problem: v.nullable(text) })),
-  trial: v.optional(assignments),
   keptReplicas: v.optional(v.array(text)),
 });
 
@@ -134,7 +129,6 @@ export const statusShape: Shape<ServerStatus> = v.object({
   batch: v.nullable(v.object({ number: count, assignments })),
   files: v.optional(assignments),
   harmful: v.array(text),
-  problems: v.optional(v.array(v.nullable(text))),
 });
 
 export const busyNoticeShape: Shape<BusyNotice> = v.object({ peers: v.array(text), ageMs: count });

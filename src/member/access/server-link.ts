@@ -68,13 +68,6 @@ export class ServerLink {
     });
   }
 
-  /**
-   * Validates assignments without applying them. The callback gets the server's error for each one, or null if the server does not respond.
-   */
-  check(trial: readonly Assignment[], callback: (problems: ServerStatus['problems'] | null) => void): void {
-    this.send({ runId: '', trial }, (response) => callback(response?.problems ?? null));
-  }
-
   checkLeadership(callback: (leads: boolean) => void): void {
     const connection = this.server.connect();
     checkLeadership(connection, (leads) => {

@@ -158,10 +158,6 @@ export class CoordinatedFailover {
     return accepted;
   }
 
-  close(): void {
-    this.cancelTimer();
-  }
-
   private get isDurable(): boolean {
     return this.server.config.isDurable;
   }

@@ -135,7 +135,7 @@ export class GroupSwitchover implements SwitchoverStrategy {
     }
   }
 
-  close(): void {
+  private close(): void {
     const { attempt } = this;
     this.attempt = null;
     for (const timer of attempt?.timers ?? []) timer.cancel();

@@ -124,12 +124,6 @@ export class Acl {
     return this.storeIfValid(this.restored(name, rules));
   }
 
-  /** The error of {@link restoreUser}, without any change. */
-  problemOfRules(name: string, rules: readonly string[]): string | null {
-    const user = this.restored(name, rules);
-    return typeof user === 'string' ? user : null;
-  }
-
   /** ACL DELUSER: returns the number of deleted users. Their clients are disconnected. */
   deleteUsers(names: readonly string[], requester: Client | null): number {
     const deleted = new Set<User>();

@@ -30,7 +30,6 @@ export interface BlockedState {
   readonly kind: 'keys' | 'other';
   readonly command: Command | null;
   readonly request: Request;
-  readonly database: Database;
   readonly keys: readonly string[];
   readonly waiters: readonly Waiter[];
   /** The type of value that can serve the client. A key with a value of another type does not wake it. */
@@ -99,7 +98,6 @@ export class Blocking {
       kind: 'keys',
       command: client.command,
       request: (client.request = (options.request ?? client.request).keep()),
-      database: client.database,
       keys: options.keys,
       waiters: this.queues.join(client, options.keys, options.wakeOnDelete ?? false),
       type: options.type,
@@ -123,7 +121,6 @@ export class Blocking {
       kind: 'other',
       command: client.command,
       request: (client.request = client.request.keep()),
-      database: client.database,
       keys: [],
       waiters: [],
       type: null,

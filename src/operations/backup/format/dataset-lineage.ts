@@ -8,7 +8,7 @@ import type { DatasetIdentity, ShardPosition } from '../../../replication/datase
 import { ReplicationHistoryTree } from './replication-history-tree.js';
 import { hasNote } from './marker-objects.js';
 import { identityOfBackup, identityOfSpan } from './backup-dataset-identity.js';
-import { isMidRestore, systemOf } from './snapshots.js';
+import { isMidRestore } from './snapshots.js';
 import { restorableSpans } from './restore-point-timeline.js';
 import type { Manifest, SlotRanges, Span, ArchiveContents } from './types.js';
 
@@ -30,7 +30,6 @@ export interface Stage {
 export interface Loss extends Comparison {
   readonly lastMs: number;
   readonly identity: DatasetIdentity;
-  readonly system: string;
   /** The shards that have the lost writes. */
   readonly shards: readonly ShardPosition[];
   /** The slots of the affected shards; null if all shards are affected, or the archive does not record them. */
@@ -107,7 +106,6 @@ export function lossesOf(contents: ArchiveContents, stages = stagesOf(contents))
     return {
       lastMs,
       identity,
-      system: systemOf(stage.manifest),
       relation,
       reason,
       shards,
