@@ -1,4 +1,4 @@
-/** `npm run simulate`: starts the simulator (docs/internals/simulator.md). It needs the build (`npm run build`). */
+/** `npm run simulate`: starts the simulator (docs/internals/testing.md). It needs the build (`npm run build`). */
 import { existsSync } from 'node:fs';
 
 if (existsSync(new URL('../dist/', import.meta.url))) {

@@ -11,22 +11,33 @@ export const SHARED_OPTIONS = {
   'Local topology options': ['vedette up cluster', '--proxy-port', '--watch-port'],
 };
 
-/** The subcommands of these have few options of their own, so they get a list instead of a section each. */
-export const LISTED_SUBCOMMANDS = ['vedette group', 'vedette control', 'vedette migrate'];
+/** The page gives the meaning of each option of these commands. Of the others it gives the names and defaults, and `--help` the rest. */
+export const DESCRIBED_COMMANDS = ['vedette serve', 'vedette proxy', 'vedette backup', 'vedette restore'];
 
 /** The page that explains a command. */
 export const PAGES: Readonly<Record<string, string>> = {
-  'vedette serve': '[Deploy](../production.md), [A member](member.md)',
-  'vedette group': '[Change a running group](../operating.md), [Shard the data](../sharding.md)',
-  'vedette verify': '[Consistency checks](consistency.md)',
-  'vedette up': '[Command-line tools](programs.md#vedette-up)',
-  'vedette control': '[Controlling a topology](control.md)',
+  'vedette serve': '[Deploy](../production.md)',
+  'vedette group': '[Operate](../operating.md)',
+  'vedette control': '[Library and control](library.md#control)',
   'vedette proxy': '[The proxy](proxy.md)',
-  'vedette status': '[Monitoring](monitoring.md)',
-  'vedette backup': '[Back up and restore](../backups.md), [Backups](backups.md)',
-  'vedette migrate': '[Migrate](../moving.md), [Migrations](migration.md)',
-  'vedette discover': '[Find the master](../discovery.md#discovery)',
-  'vedette compare': '[The scorecard](compare.md)',
+  'vedette status': '[Monitor](../monitoring.md)',
+  'vedette backup': '[Back up](../backups.md)',
+  'vedette migrate': '[Migrate](../moving.md)',
+  'vedette compare': '[Test your application](../testing.md#test-a-service)',
+};
+
+/** What a command's help does not say. */
+export const NOTES: Readonly<Record<string, string>> = {
+  'vedette proxy': 'The options without an explanation are those of [`vedette serve`](#vedette-serve).',
+  'vedette up':
+    'It runs until SIGINT or SIGTERM, and no server outlives it. The key `k` kills a master, `p` pauses it, `r` revives all, `s` shows them, and `q` stops. `up serve` has no password, and its clients use a proxy at 6378.',
+  'vedette-server': 'It takes a `redis.conf`, and any directive as an option.',
+  'vedette-sentinel': 'It takes a writable `sentinel.conf`, and any directive as an option.',
+  'vedette-cli':
+    'It has the options, output and exit statuses of `redis-cli`, without the Lua debugger. `-t` limits each wait for a reply, after which the command may still have run. ' +
+    'Use `--quoted-input` or `-x` for bytes that are not UTF-8, and put `--` before an argument `--env-file`, which Node would take.',
+  'vedette-check-rdb': 'It checks a snapshot.',
+  'vedette-check-aof': 'It checks or repairs an AOF.',
 };
 
 /** The exit statuses that are neither the usual ones nor in the command's help. */
@@ -38,8 +49,7 @@ export const EXIT_STATUSES: Readonly<Record<string, string>> = {
   'vedette compare': '2 if a cell of the scorecard fails, 1 if one has no result, 130 after Ctrl-C',
   'vedette-cli': '1 without a reply, and with `-e` or `--pipe` also after an error reply',
   'vedette-check-rdb': '1 if the file is corrupt, or has data that Vedette cannot load',
-  'vedette-check-aof':
-    '1 if a file is corrupt, or the base has data that Vedette cannot load. Only the server knows whether it has each command',
+  'vedette-check-aof': '1 if a file is corrupt. Only the server knows whether it has each command',
 };
 
 /** The arguments that make each other executable print its help. */
@@ -57,10 +67,9 @@ export const VARIABLES = {
     'the default list of members for all commands; it takes precedence over `VEDETTE_MEMBERS`',
   'REDISCLI_HISTFILE REDISCLI_RCFILE':
     'the history and the preferences of the `vedette-cli` prompt (`~/.vedette_cli_history`, `~/.redisclirc`)',
-  VEDETTE_WAIT_LIMIT_MS:
-    "raises the default timeout of [the library's](library.md#waiting-and-inspecting) starts and waits",
+  VEDETTE_WAIT_LIMIT_MS: "raises the default timeout of the library's starts and waits",
   'AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_PROFILE':
-    'credentials for [S3](backups.md#s3); the default is the role of the pod, task or instance',
+    'credentials for [S3](../backups.md#s3); the default is the role of the pod, task or instance',
   AWS_EC2_METADATA_DISABLED: '`true`: never ask the metadata address for credentials',
   AWS_REGION: "the region; the default is the profile's, or `us-east-1`",
   AWS_ENDPOINT_URL:

@@ -11,3 +11,13 @@ export function table(titles: readonly string[], rows: readonly (readonly string
     `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
   return [row(titles), `${'|---'.repeat(titles.length)}|`, ...rows.map(row)].join('\n');
 }
+
+/** A list of terms with their meanings. */
+export function definitions(rows: readonly (readonly [term: string, meaning: string])[]): string {
+  return rows.map(([term, meaning]) => `- ${term}: ${meaning}`).join('\n');
+}
+
+/** @param names separated by spaces */
+export function codeList(names: string): string {
+  return names.split(' ').map(code).join(', ');
+}

@@ -4,7 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import * as yaml from 'js-yaml';
-import { code, GENERATED, table } from './markdown.ts';
+import { findingCodes } from './finding-codes.ts';
+import { code, definitions, GENERATED } from './markdown.ts';
 import { sourceTexts } from './names.ts';
 
 /** Only Vedette's own metrics have a help text and labels. */
@@ -77,14 +78,13 @@ function metricsInCode(): Metric[] {
   );
 }
 
-function metricsTable(metrics: readonly Metric[]): string {
-  const hasLabels = metrics.some(({ labels = [] }) => labels.length > 0);
-  const rows = metrics.map(({ name, help, labels = [], isHistogram }) => [
-    code(name),
-    ...(hasLabels ? [labels.map(code).join(', ')] : []),
-    isHistogram ? `${help} A histogram.` : help!,
-  ]);
-  return table(['metric', ...(hasLabels ? ['labels'] : []), 'meaning'], rows);
+function metricsList(metrics: readonly Metric[]): string {
+  return definitions(
+    metrics.map(({ name, help, labels = [], isHistogram }) => [
+      labels.length > 0 ? `${code(name)} (${labels.map(code).join(', ')})` : code(name),
+      isHistogram ? `${help} A histogram.` : help!,
+    ]),
+  );
 }
 
 export function metricsPage(): string {
@@ -95,37 +95,36 @@ export function metricsPage(): string {
   };
   const alerts = groups
     .flatMap(({ rules }) => rules)
-    .map((rule) => [
-      code(rule.alert),
-      rule.labels.severity,
-      rule.for,
+    .map((rule): [string, string] => [
+      `${code(rule.alert)} (${rule.labels.severity}, ${rule.for})`,
       rule.annotations.summary.replaceAll(/\{\{.*?\$labels\.(\w+).*?\}\}/g, (_, label: string) =>
         code(`{${label}}`),
       ),
     ]);
   return `${GENERATED}
 
-# Metrics and alerts
+# Metrics, alerts and findings
 
 [Monitor](../monitoring.md) has the steps. A metric that ends with \`_total\` is a counter, and the others are gauges unless noted.
 
 ## Alerts
 
-[alerts.yml](../../conf/alerts.yml) has the rules.
+[alerts.yml](../../conf/alerts.yml) has the rules. Each has a severity, and fires after a delay.
 
-${table(['alert', 'severity', 'fires after', 'summary'], alerts)}
+${definitions(alerts)}
 
 ## Metrics of a topology
 
 Members and \`vedette watch\` serve these at \`/metrics\`. The label \`name\` is a group or shard, and \`addr\` is a server, sentinel or member.
+At a member, \`?scope=member\` limits the \`redis_\` metrics to its own servers, and \`?scope=proxy\` returns only its proxy's. At \`vedette watch\`, \`?member=NAME\` selects one member.
 
-${metricsTable(named('vedette_').filter(({ name }) => !name.startsWith(PROXY_PREFIX)))}
+${metricsList(named('vedette_').filter(({ name }) => !name.startsWith(PROXY_PREFIX)))}
 
 ## Metrics of a proxy
 
 Members, sidecar proxies and \`vedette proxy --metrics-port\` serve these.
 
-${metricsTable(named(PROXY_PREFIX))}
+${metricsList(named(PROXY_PREFIX))}
 
 ## Metrics of redis_exporter
 
@@ -134,5 +133,11 @@ These have the meaning and the labels that they have in redis_exporter, and also
 ${named('redis_')
   .map(({ name }) => code(name))
   .join(', ')}.
+
+## Finding codes
+
+The gravest finding decides the exit status of \`vedette status\`, and its output explains each one. The headings give the gravest usual severity of a code; the \`severity\` of a finding can differ.
+
+${findingCodes()}
 `;
 }

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DIRECTIVES, type DirectiveName } from '#built/base/config/directives/index.js';
-import { scopeOf, wayToChange, type Scope } from '#built/base/config/scopes.js';
+import { scopeOf, type Scope } from '#built/base/config/scopes.js';
 import type { NameKind } from './lines.ts';
 import { MASTER_SETTINGS } from '#built/sentinel/configuration/master-settings.js';
 
@@ -54,23 +54,21 @@ export function defaultOf(name: DirectiveName): string {
   return type.format(defaultValue as never);
 }
 
-/** The directives of a scope under `vedette serve`, each with the flag or directive that changes it. */
-export function directivesOf(scope: Scope): { name: string; way: string | null }[] {
-  const names = PUBLIC_DIRECTIVES.filter((name) => scopeOf(name) === scope);
-  return names.sort().map((name) => ({ name, way: wayToChange(name) }));
+/** The directives of a scope under `vedette serve`. */
+export function directivesOf(scope: Scope): string[] {
+  return PUBLIC_DIRECTIVES.filter((name) => scopeOf(name) === scope).sort();
 }
 
 /**
- * The members of the union `type` of error codes, each with its line in the comment of the union.
- * @throws Error if a code has no line
+ * The members of the union `type` of error codes.
+ * @throws Error if the comment of the union lacks a line for one
  */
-export function documentedCodes(file: string, type: string): [code: string, line: string][] {
+export function documentedCodes(file: string, type: string): string[] {
   const text = readFileSync(join(SOURCE, file), 'utf8');
   const [, union] = new RegExp(`export type ${type} =([^;]+);`).exec(text)!;
-  const comments = text.replaceAll(/\n \* {3}(?=\S)/g, ' ');
   return [...union.matchAll(/'(\w+)'/g)].map(([, code]) => {
-    const line = new RegExp(`^ \\* - \`${code}\`: (.*)$`, 'm').exec(comments);
-    if (line === null) throw new Error(`The comment of ${type} in src/${file} lacks a line for ${code}`);
-    return [code, line[1].replace(/\.$/, '')];
+    if (!text.includes(` * - \`${code}\`: `))
+      throw new Error(`The comment of ${type} in src/${file} lacks a line for ${code}`);
+    return code;
   });
 }

@@ -1,8 +1,9 @@
 /** Makes docs/reference/settings.md from the names in the code and their lines. */
 import { readFileSync } from 'node:fs';
 import type { DirectiveName } from '#built/base/config/directives/index.js';
+import type { Scope } from '#built/base/config/scopes.js';
 import { INTERNAL_NAMES, LINES, type NameKind } from './lines.ts';
-import { code, GENERATED, table as markdownTable } from './markdown.ts';
+import { code, codeList, definitions, GENERATED } from './markdown.ts';
 import { defaultOf, directivesOf, documentedCodes } from './names.ts';
 
 const STOCK_NAMES = new Set(
@@ -34,34 +35,22 @@ export function mismatchesOf(names: Readonly<Record<NameKind, readonly string[]>
   });
 }
 
-/** The first cell of each row lists names. */
-function table(
-  titles: readonly string[],
-  rows: readonly (readonly [string, ...(string | string[])[]])[],
-): string {
-  return markdownTable(
-    titles,
-    rows.map(([key, ...cells]) => [key.split(' ').map(code).join(', ')].concat(cells.flat())),
-  );
+/** Each key lists names. */
+function list(lines: readonly (readonly [names: string, line: string])[]): string {
+  return definitions(lines.map(([names, line]) => [codeList(names), line]));
 }
 
-/** The directives that the members depend on, in one row for each way to change them. */
-function memberDirectivesTable(): string {
-  const directives = directivesOf('member');
-  const ways = [...new Set(directives.map(({ way }) => way!))].sort();
-  const namesOf = (way: string): string[] =>
-    directives.filter((each) => each.way === way).map(({ name }) => name);
-  const rows = ways.map((way) => [namesOf(way).join(' '), way.includes('`') ? way : `\`${way}\``] as const);
-  return table(['of the members', 'see'], rows);
-}
+const namesOf = (scope: Scope): string => directivesOf(scope).map(code).join(', ');
 
 export function settingsPage(): string {
   const directives = Object.entries(LINES.directives).map(
-    ([name, line]) => [name, defaultOf(name as DirectiveName) || 'none', line] as const,
+    ([name, line]) => [`${code(name)} (${defaultOf(name as DirectiveName) || 'none'})`, line] as const,
   );
-  const ofMachine = directivesOf('machine').map(({ name }) => `\`${name}\``);
-  const errorTables = ERROR_CLASSES.map(([name, file]) =>
-    table([`\`${name}\``, 'cause'], documentedCodes(file, `${name}Code`)),
+  const replies = Object.entries(LINES.errors).map(
+    ([name, [outcome, cause]]) => [`${code(name)} (${outcome})`, cause] as const,
+  );
+  const classes = ERROR_CLASSES.map(
+    ([name, file]) => [name, documentedCodes(file, `${name}Code`).map(code).join(', ')] as const,
   );
   return `${GENERATED}
 
@@ -72,41 +61,41 @@ A directive, error or INFO field that is neither here nor in their manuals is in
 
 ## Directives
 
-${table(['servers', 'default', 'meaning'], directives)}
+The defaults are in parentheses.
 
-Sentinels take these as \`sentinel NAME mymaster VALUE\` or \`SENTINEL SET mymaster NAME VALUE\`. They are off by default.
+${definitions(directives)}
 
-${table(['sentinels', 'meaning'], Object.entries(LINES.sentinelSettings))}
+Sentinels take these as \`sentinel NAME mymaster VALUE\` or \`SENTINEL SET mymaster NAME VALUE\`. They are [off by default](guards.md#optional-settings).
+
+${list(Object.entries(LINES.sentinelSettings))}
 
 ### Directives in a group
 
-Under \`vedette serve\` each directive, including Redis's, has one of three owners:
+Under \`vedette serve\`, \`CONFIG SET\` changes a directive at all members, persistently. It refuses harmful values, and there are two exceptions.
 
-| owner | \`CONFIG SET\` | directives |
-|---|---|---|
-| the group | [changes it at all members](member.md#users-and-settings), persistently, unless the value is [harmful](member.md#refused-commands) | all that this section does not name |
-| one machine | changes it at one server, until that server restarts | ${ofMachine.join(', ')} |
-| the members | refuses another value | those of the next table |
+These change at only one server, until it restarts: ${namesOf('machine')}.
 
-${memberDirectivesTable()}
+The members manage these, so the error of \`CONFIG SET\` names the flag or file to use instead: ${namesOf('member')}.
 
 ## Errors
 
-${table(['reply', 'executed?', 'cause'], Object.entries(LINES.errors))}
+The parentheses say whether the command has taken effect.
 
-The errors that the package throws have a \`code\`. \`LabError\` comes from topologies.
+${definitions(replies)}
 
-${errorTables.join('\n\n')}
+The errors that the package throws have a \`code\`, which their types explain. \`LabError\` comes from topologies.
+
+${list(classes)}
 
 ## Events
 
-Sentinels publish each event on the channel of its name. Cluster nodes publish [Sentinel's events](../cluster.md#follow-failovers) too,
+Sentinels publish each event on the channel of its name. Cluster nodes publish Sentinel's events too,
 and all steps on the channel \`__vedette__:failover\`, which alone has those marked "cluster".
 
-${table(['event', 'meaning'], Object.entries(LINES.events))}
+${list(Object.entries(LINES.events))}
 
 ## INFO fields
 
-${table(['field', 'meaning'], Object.entries(LINES.fields))}
+${list(Object.entries(LINES.fields))}
 `;
 }

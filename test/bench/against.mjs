@@ -1,6 +1,6 @@
 /**
  * Compares the CPU time of a few real loads with that of another commit, and names the regressions. It exits with 1 after one.
- * docs/internals/benchmarks.md describes the method. It needs Linux, git, and npm's registry.
+ * It needs Linux, git, and npm's registry.
  *
  *   npm run bench -- against [COMMIT] [--loads bullmq,publish] [--rounds 6] [--max-rounds 24] [--appendfsync POLICY] [--slowdown PERCENT]
  *
@@ -10,6 +10,13 @@
  * | `publish`                  | ten clients publish to five subscribers                                                  |
  * | `bullmq`                   | jobs are added, taken and completed, 16 at a time                                        |
  * | `group-writes`             | 50 clients send SETs through that proxy                                                  |
+ *
+ * `large-values` and `group-large-values` have values of 500 kB.
+ *
+ * Each round starts new processes, and the builds take turns within it, so that both see the same noise. The loads of a round share the
+ * processes, so compare only runs with the same `--loads`. The ratio is the median of the rounds, and its spread is a confidence interval of
+ * at least 95%. A load is `slower` or `faster` if the costs differ by 5% or more and the whole spread agrees. It is the `same` if they differ
+ * by less and the spread stays within 10%, and otherwise `unclear`. The exit status is 2 if the run has decided nothing.
  *
  * `--appendfsync` gives both groups the same guarantee, for builds whose defaults differ.
  * `--slowdown` tests the comparison itself: the checkout does that much extra work, which is not counted as work.

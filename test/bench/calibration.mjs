@@ -6,6 +6,7 @@
  * --load starts so many busy processes beside the trials. --minutes ends the run early, and --resume continues the one with the same
  * --load. It exits with 1 after a wrong verdict, and keeps the results of each such trial for `vedette compare --from`.
  * A trial that could not prove its fault has no verdict, and is counted apart.
+ * Run it after a change to compare's trial/ or verdict/, once on an idle machine and once with --load 2.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';

@@ -1,11 +1,30 @@
 /**
- * Compares the CPU time of every data command with that in another server. docs/internals/benchmarks.md describes the method.
+ * Compares the CPU time of every data command with that in another server. A ratio above 1 means that Vedette is cheaper.
  * It needs Linux, because it reads the CPU time and the memory of the servers from /proc.
  *
  *   npm run bench -- commands [--stock valkey-server] [--ours PROGRAM] [--setup plain,production,observed]
  *     [--group hash,jobs] [--only hget,bullmq] [--size small|large] [--pipeline 16] [--clients 50] [--keys 50000]
  *     [--rounds 3] [--round-ms 25] [--quick] [--json | --markdown]
  *   npm run bench -- commands --memory [--only hash,long-stream] [--values 1000000]
+ *
+ * Small values are strings of 64 bytes and collections of 20 elements, and large ones have 4 KiB or 1000 elements. An error or a miss fails
+ * a case, and all cases have the same weight. The CPU time is that of all threads of the server, with the kernel, V8's compiler and the
+ * garbage collector. After a warm-up of all cases, each runs until its cost stops falling, and the median of its rounds counts. Repeat a
+ * case with `--only NAME --rounds 15` before you draw a conclusion. That matters most for scripts and BullMQ (`--group scripting,jobs`),
+ * because compiling their code costs as much as several thousand jobs.
+ *
+ * | `plain`      | no settings                                                                |
+ * | `production` | an ACL user, `maxmemory` with `allkeys-lru`, an AOF and a replica          |
+ * | `observed`   | ten blocked, ten watching and ten tracking clients, all on other keys      |
+ *
+ * These cases are the most expensive ones; `npm run bench -- large-data` measures the last two:
+ *
+ * - UNLINK frees the value immediately, and PERSIST copies a value of up to 8 KiB.
+ * - A removal from a large sorted set closes the freed space by moving other members.
+ * - DUMP and RESTORE convert and check a listpack, which Valkey only copies.
+ * - BITCOUNT, BITOP and PFMERGE first copy large values into the memory of WebAssembly.
+ * - With very many arguments, V8 compiles the loop while it runs, and the request starts a garbage collection.
+ * - GET, APPEND and DEL of a huge string, and COPY of a huge list, need new memory or a garbage collection.
  */
 import { dataCommands } from '../../dist/engine/commands/index.js';
 import { CaseRunner } from './commands/harness/case-runner.mjs';

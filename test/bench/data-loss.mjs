@@ -3,16 +3,15 @@
  * and the same configuration files for Redis 8.8, for Vedette's sentinels with Redis's servers, and for Vedette alone.
  * A further column has `data-loss-guards no`, because the simulator lets that stand for Redis.
  *
- *   npm run bench -- data-loss [--parts situations,race,time] [--trials 20] [--concurrency 6] [--logs DIRECTORY] [--write]
+ *   npm run bench -- data-loss [--parts situations,race,time] [--trials 20] [--concurrency 6] [--logs DIRECTORY]
  *   npm run bench -- data-loss --parts situations --situations partition,old-snapshot --columns redis,unguarded,mixed,vedette
  *
  * `race` counts how often Vedette's sentinels replace a restarted Redis master before its replicas resynchronize.
  * `time` measures the failover after a kill, with and without `data-loss-guards`.
  * `--logs` keeps the logs of each situation and column, and of each race.
- * `--write` puts the tables of these parts into docs/reference/data-loss.md. Redis is that of `npm run fetch-oracles`.
+ * Redis is that of `npm run fetch-oracles`.
  * The situation `small-volume` needs `unshare`, and a Linux that allows user namespaces.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { oracleProgramPath } from '../../scripts/oracles.ts';
 import { takeCensus } from './data-loss/census.mjs';
@@ -21,7 +20,6 @@ import { restartMaster, SITUATIONS } from './data-loss/situations.mjs';
 import { measureKills } from './support/failovers.mjs';
 import { median, readOptions, using } from './support/harness.mjs';
 
-const PAGE = new URL('../../docs/reference/data-loss.md', import.meta.url);
 const DOWN_AFTER_MS = 1000;
 const REDIS = {
   server: oracleProgramPath('redis8', 'server'),
@@ -39,14 +37,18 @@ const COLUMNS = {
   vedette: { title: 'Vedette', servers: 'vedette', sentinels: 'vedette' },
 };
 const PARTS = { situations: situationsTable, race: raceTable, time: timeTable };
+const CAPTIONS = {
+  situations: `Where the acknowledged writes end up, in one trial for each cell. A write is *in the group* if the final master has it, *in a file* if it can be
+loaded or replayed from a server's directory, and otherwise *destroyed*. Unless a cell says otherwise, one writable master and synchronized replicas remain.`,
+  race: "How often Vedette's sentinels replace a Redis master that has restarted without data, before its Redis replicas resynchronize.",
+  time: 'The time from the kill of a master to the first write that its successor acknowledges.',
+};
 
 const choices = { parts: PARTS, situations: SITUATIONS, columns: COLUMNS };
 const all = Object.fromEntries(Object.entries(choices).map(([option, each]) => [option, Object.keys(each)]));
-const options = readOptions({ ...all, trials: 20, concurrency: 6, logs: '', write: false });
+const options = readOptions({ ...all, trials: 20, concurrency: 6, logs: '' });
 for (const [option, names] of Object.entries(all))
   if (!options[option].every((name) => names.includes(name))) throw new Error(`--${option} takes ${names}`);
-if (options.write && ['situations', 'columns'].some((option) => options[option].length < all[option].length))
-  throw new Error('--write needs all situations and columns');
 
 /** Runs trials side by side, because they mostly wait. */
 async function mapConcurrently(items, concurrency, trial) {
@@ -144,10 +146,4 @@ async function timeTable() {
   );
 }
 
-for (const part of options.parts) {
-  const table = await PARTS[part]();
-  console.log(`${table}\n`);
-  if (!options.write) continue;
-  const section = new RegExp(`(?<=<!-- ${part} -->\\n)[^]*(?=<!-- /${part} -->)`);
-  writeFileSync(PAGE, readFileSync(PAGE, 'utf8').replace(section, `\n${table}\n\n`));
-}
+for (const part of options.parts) console.log(`${CAPTIONS[part]}\n\n${await PARTS[part]()}\n`);

@@ -9,6 +9,10 @@
  *
  * The sides take turns. Latency counts from the moment at which its request was due. For the last case the groups get `--keys` further
  * keys, and their masters rewrite the log without a break.
+ *
+ * Below saturation a process sleeps after each event and wakes with cold caches, so a request costs several times as much as at full speed,
+ * mostly in the kernel and in Node's sockets. Bare Node shows that lower bound. The tail latency comes from bursts of other work on the shared
+ * cores: V8's optimizing compiler, major garbage collections, and the members' reconciliations.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

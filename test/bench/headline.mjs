@@ -2,12 +2,10 @@
  * Compares the failovers of Vedette, Redis and Valkey, with the same client and the same fault. Each trial is one of
  * `vedette compare`, in which ioredis pushes numbers to lists at full speed, and reads the lists at the end.
  *
- *   npm run bench -- headline [--kills 20] [--rows serve,sentinel,cluster] [--write]
+ *   npm run bench -- headline [--kills 20] [--rows serve,sentinel,cluster]
  *
- * `--write` puts the table into docs/performance.md, with the measured rows alone, and needs 20 kills.
  * The stock programs are those of `npm run fetch-oracles`.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname } from 'node:path';
 import { Cluster, Redis } from 'ioredis';
@@ -22,17 +20,9 @@ const COMMANDS_AT_A_TIME = 8;
 const RETRY_MS = 10;
 /** A hash tag in the slots of the first master. */
 const TAG = '{b}';
-const PAGE = 'docs/performance.md';
 
-const LEAST_KILLS = 20;
-
-const options = readOptions({
-  kills: LEAST_KILLS,
-  rows: ['serve', 'sentinel', 'cluster'],
-  write: false,
-});
-if (options.kills < (options.write ? LEAST_KILLS : 1))
-  throw new Error(`--kills must be at least 1, and ${LEAST_KILLS} with --write`);
+const options = readOptions({ kills: 20, rows: ['serve', 'sentinel', 'cluster'] });
+if (options.kills < 1) throw new Error('--kills must be at least 1');
 
 const retrying = { retryStrategy: () => RETRY_MS, maxRetriesPerRequest: null };
 
@@ -141,7 +131,7 @@ function tableOf(rows, load) {
     `The others have no persistence and a timeout of 1000 ms. The counts are sums.`,
     `Kills for each row: ${rows[0].trials.length}. Load average of the machine before the run: ${load.toFixed(1)}.`,
     '',
-    '| | servers | pause, median | range | lost writes | commands run twice |',
+    '| mode | servers | pause, median | range | lost writes | commands run twice |',
     '|---|---|---|---|---|---|',
     ...lines,
   ].join('\n');
@@ -149,7 +139,7 @@ function tableOf(rows, load) {
 
 const stock = (oracle) => ({ engine: ['stock'], stockBin: [dirname(oracleProgramPath(oracle, 'server'))] });
 const usual = (kind) =>
-  [stock('redis8'), stock('valkey9'), { guards: true, electionDelay: ['standard'] }].map((flags) => ({
+  [stock('redis8'), stock('valkey9'), { guards: true }].map((flags) => ({
     kind,
     flags: { topology: [kind.toLowerCase()], ...flags },
   }));
@@ -164,7 +154,7 @@ const rows = [
   ...usual('Sentinel'),
   best('Sentinel', 'proxy', { topology: ['proxy'] }),
   ...usual('Cluster'),
-  best('Cluster', 'no election delay', { topology: ['cluster'], fast: true }),
+  best('Cluster', 'no proxy', { topology: ['cluster'], fast: true }),
 ]
   .filter(({ kind }) => options.rows.includes(kind.toLowerCase()))
   .map((row) => ({ ...row, trials: [] }));
@@ -178,10 +168,4 @@ for (let kill = 0; kill < options.kills; kill++) {
     console.error(row.kind, JSON.stringify(row.trials.at(-1)));
   }
 }
-const table = tableOf(rows, load);
-console.log(table);
-if (options.write) {
-  const file = new URL(`../../${PAGE}`, import.meta.url);
-  const place = /(?<=<!-- figures -->\n\n)[^]*(?=\n\n<!-- \/figures -->)/;
-  writeFileSync(file, readFileSync(file, 'utf8').replace(place, table));
-}
+console.log(tableOf(rows, load));

@@ -1,18 +1,14 @@
-/** Runs every command of docs/reference/programs.md as written, except for the port and the directory, while another client writes. */
+/** Runs the usual command lines of vedette-cli in a shell, while another client writes. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { parseCommandLine } from '../../src/apps/vedette-cli/options.js';
-import { shellBlocks, textOf } from '../support/documentation.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
-const PAGE = 'docs/reference/programs.md#vedette-cli';
-const [START, ...BLOCKS] = shellBlocks(PAGE) as [string, ...string[]];
 const directory = mkdtempSync(join(tmpdir(), 'vedette-cli-guide-'));
 let server: RunningServer;
 let writer: SteadyWriter;
@@ -20,7 +16,7 @@ let writer: SteadyWriter;
 beforeAll(async () => {
   const options = ['--maxmemory-policy', 'allkeys-lfu', '--repl-diskless-sync-delay', '0'];
   server = await RunningServer.start(OUR_SERVER, ...options);
-  // In a database of its own, so that the page's commands see only their own keys.
+  // In a database of its own, so that the commands see only their own keys.
   writer = new SteadyWriter(new Redis({ host: '127.0.0.1', port: server.port, db: 9 }));
   await writer.progress();
 });
@@ -51,34 +47,38 @@ function shell(line: string): Promise<string> {
   });
 }
 
-const OUTPUTS: Readonly<Record<string, RegExp>> = {
-  'vedette-cli GET greeting': /^hello\n$/,
-  'vedette-cli -r 3 -i 0.01 INCR counter': /^1\n2\n3\n$/,
-  'vedette-cli --json HELLO 3': /^\{"server":"redis"/,
-  'vedette-cli -n 1 --no-raw LRANGE nothing 0 -1': /^\(empty array\)\n$/,
-  'vedette-cli -t 5 PING': /^PONG\n$/,
-  'vedette-cli -- ECHO --env-file': /^--env-file\n$/,
-  'vedette-cli help set': /SET.*key value \[NX\|XX\|/,
-  "vedette-cli --scan --pattern 'count*'": /^counter\n$/,
-  'vedette-cli --bigkeys': /Sampled 3 keys in the keyspace!/,
-  'vedette-cli --hotkeys': /keyname: "counter"/,
-  'vedette-cli --stat -i 0.1 | head -3': /^-+ data .*\nkeys .*\n7 .*\n$/,
-  'vedette-cli --eval script.lua key , argument': /^key\nargument\n$/,
-};
-
-test("the page's command for starting a server is correct", () => {
-  expect(START).toBe('vedette-server --port 6379 --maxmemory-policy allkeys-lfu &\n');
-});
-
-const LINES = BLOCKS.flatMap((block) => block.trim().split('\n'));
-
-test('the page has the commands that are tested here', () => {
-  expect(Object.keys(OUTPUTS).filter((line) => !LINES.includes(line))).toEqual([]);
-});
+/** Each line, and its output if that is checked. */
+const LINES: [line: string, output?: RegExp][] = [
+  ["vedette-cli SET greeting 'hello'"],
+  ['vedette-cli GET greeting', /^hello\n$/],
+  ['vedette-cli -r 3 -i 0.01 INCR counter', /^1\n2\n3\n$/],
+  ['vedette-cli --json HELLO 3', /^\{"server":"redis"/],
+  ['vedette-cli -n 1 --no-raw LRANGE nothing 0 -1', /^\(empty array\)\n$/],
+  ["echo 'from a pipe' | vedette-cli -x SET text"],
+  ["printf 'PING\\nGET greeting\\n' | vedette-cli"],
+  ['vedette-cli -u redis://127.0.0.1:6379/1 DBSIZE'],
+  ['vedette-cli help set', /SET.*key value \[NX\|XX\|/],
+  ['vedette-cli help @hyperloglog'],
+  ['vedette-cli -t 5 PING', /^PONG\n$/],
+  ["vedette-cli --scan --pattern 'count*'", /^counter\n$/],
+  ['vedette-cli --bigkeys', /Sampled 3 keys in the keyspace!/],
+  ['vedette-cli --memkeys'],
+  ['vedette-cli --hotkeys', /keyname: "counter"/],
+  ['vedette-cli --latency --csv -i 0.2'],
+  ['vedette-cli --intrinsic-latency 1'],
+  ['vedette-cli --stat -i 0.1 | head -3', /^-+ data .*\nkeys .*\n7 .*\n$/],
+  ["printf 'SET a 1\\r\\nSET b 2\\r\\n' | vedette-cli --pipe"],
+  ['vedette-cli --rdb copy.rdb'],
+  ['vedette-cli --functions-rdb functions.rdb'],
+  ["echo 'return {KEYS[1], ARGV[1]}' > script.lua"],
+  ['vedette-cli --eval script.lua key , argument', /^key\nargument\n$/],
+  ['vedette-cli --quoted-input ECHO \'"\\xff\\xe9"\''],
+  ['vedette-cli -- ECHO --env-file', /^--env-file\n$/],
+];
 
 // The order matters, because later commands read the data of earlier ones.
-test.each(LINES)('%s', async (line) => {
-  expect(await shell(line)).toMatch(OUTPUTS[line] ?? /(?:)/);
+test.each(LINES)('%s', async (line, output = /(?:)/) => {
+  expect(await shell(line)).toMatch(output);
 });
 
 test('the commands have not disturbed the other client', async () => {
@@ -92,12 +92,4 @@ test('a server starts from the saved snapshot', async () => {
   const client = restored.connectRedis();
   expect(await client.get('greeting')).toBe('hello');
   expect(await client.info('keyspace')).toContain('db9:keys=4');
-});
-
-test('every option on the page exists', () => {
-  const page = textOf(PAGE);
-  const named = new Set([...page.matchAll(/(?<![\w-])--[a-z][a-z-]*/g)].map(([name]) => name));
-  for (const name of ['--port', '--maxmemory-policy', '--env-file']) named.delete(name);
-  expect(named.size).toBeGreaterThan(15);
-  for (const name of named) expect(() => parseCommandLine([name, '1', 'PING'])).not.toThrow(/Unrecognized/);
 });

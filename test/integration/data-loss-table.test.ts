@@ -1,4 +1,4 @@
-/** The generator of the tables in docs/reference/data-loss.md. */
+/** The generator of the tables in test/bench/results/data-loss.md. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';

@@ -1,10 +1,11 @@
-/** README.md: its first commands, its programs and its table of commands. */
+/** README.md: its first commands, and the manual's table of commands. */
 import { spawn } from 'node:child_process';
 import { Redis } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
 import { NpmStart } from '../support/npm-start.ts';
 import { groupsOf, withCommandTable } from '../../scripts/reference/command-table.ts';
-import { exampleOf, GuideProject, shellBlocks, textOf } from '../support/documentation.js';
+import { GuideProject, shellBlocks, textOf } from '../support/documentation.js';
+import { FAILOVER_PROGRAM } from '../support/failover-program.js';
 import { freeFirstPort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 
@@ -14,7 +15,7 @@ const project = new GuideProject();
 
 afterAll(() => project.remove());
 
-/** Runs a program of the page to its end. Resolves to its output. */
+/** Runs a program to its end. Resolves to its output. */
 function run(name: string, program: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [project.write(`${name}.js`, program)], {
@@ -52,11 +53,8 @@ test(
   },
 );
 
-test('the example for tests writes again after the failover', { timeout: LIMIT_MS }, async () => {
-  const example = exampleOf(PAGE, 'test');
-  const tells = "console.log(await redis.get('greeting'));\n";
-  const program = example.replace('redis.disconnect', `${tells}redis.disconnect`);
-  expect(await run('test', program)).toBe('hello again\n');
+test('a program that uses the library writes again after the failover', { timeout: LIMIT_MS }, async () => {
+  expect(await run('test', FAILOVER_PROGRAM)).toBe('hello again\n');
 });
 
 test('the table of commands agrees with COMMAND DOCS (`npm run docs` writes it)', async () => {

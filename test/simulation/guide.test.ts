@@ -1,4 +1,4 @@
-/** Runs every command in docs/internals/simulator.md. Only the length of a batch is reduced, to one run of each kind. */
+/** Runs every command in docs/internals/testing.md. Only the length of a batch is reduced, to one run of each kind. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { afterAll, expect, test } from 'vitest';
 import { ROOT, shellBlocks, textOf } from '../support/documentation.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'vedette-simulator-guide-'));
-const LINES = shellBlocks('docs/internals/simulator.md').flatMap((block) => block.trim().split('\n'));
+const LINES = shellBlocks('docs/internals/testing.md').flatMap((block) => block.trim().split('\n'));
 const KINDS = ['sentinel', 'replication', 'cluster', 'serve', 'shards', 'operator', 'routines'];
 
 afterAll(() => rmSync(directory, { recursive: true }));

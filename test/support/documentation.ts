@@ -21,7 +21,7 @@ export interface CodeBlock {
   readonly text: string;
 }
 
-/** The text of a page, or of one section with its subsections: `docs/reference/programs.md#vedette-cli`. All functions here take both. */
+/** The text of a page, or of one section with its subsections: `docs/reference/security.md#required-permissions`. All functions here take both. */
 export function textOf(page: string): string {
   const [file, wanted] = page.split('#') as [string, string?];
   const text = readFileSync(resolve(ROOT, file), 'utf8');

@@ -1,6 +1,12 @@
 /**
  * Carries many virtual connections over one real one, so that the commands of many clients cross the kernel together. Both ends use
- * this class. docs/internals/proxy.md describes the protocol.
+ * this class. Code above it cannot tell them from sockets.
+ *
+ * - The proxy logs in, sends SESSION SHARE, and waits for the OK before the first frame (frames.ts). A virtual connection inherits nothing
+ *   from that login.
+ * - Each direction of a connection has a window, as in TCP, so the link is always read. Both ends write once, at the end of a turn.
+ * - A short frame cannot overtake the bytes in the kernel, so a link with large values gets further TCP connections, its *subflows*.
+ * - An invalid frame or the end of any subflow closes the link, and its clients resume their sessions.
  */
 import { knobsOf, type Knobs } from '../platform/tuning-constants.js';
 import type { Connection, ConnectionHandler, Platform, Timer } from '../platform/platform.js';

@@ -1,5 +1,5 @@
 /**
- * What the target of a migration and its proxies tell each other (docs/internals/migration.md#forwarding). A proxy sends `MIGRATION ROUTE`
+ * What the target of a migration and its proxies tell each other (docs/internals/serve.md#migrations). A proxy sends `MIGRATION ROUTE`
  * on its control connection. It gets the route as JSON, and from then on each change as a push. The route is empty without forwarding.
  */
 import * as v from 'valibot';

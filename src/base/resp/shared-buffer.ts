@@ -1,6 +1,7 @@
 /**
- * A large, reference-counted buffer that several components use without a copy. docs/internals/large-values.md follows a value through
- * them.
+ * A large, reference-counted buffer that several components use without a copy. Its holders include the request decoder,
+ * a string value, the AOF, the backlog, and output until its connection has drained. Each counts the bytes as if it had a copy, so that
+ * limits do not depend on sharing. A small range is copied instead, so that it does not keep a large buffer.
  *
  * **Whoever keeps bytes beyond a call holds their buffer. Only an exclusive holder may change bytes that have been written, and the last
  * release frees the buffer.** A holder that cannot tell when its use ends never releases, and leaves the buffer to the garbage collector.

@@ -3,7 +3,7 @@
  *
  * A command argument (a key, an element, a whole value) is a JavaScript string, and V8's limit is 512 MiB less 24
  * bytes. A value that commands extend in place is a Buffer, which can be longer. All readers and writers of files and
- * streams support both. docs/reference/limits.md describes the limits for users.
+ * streams support both. docs/reference/compatibility.md#limits describes the limits for users.
  */
 
 /** The longest argument, key, field or element, which is V8's longest string. */

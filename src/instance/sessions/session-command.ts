@@ -1,5 +1,5 @@
 /**
- * SESSION: the command that a proxy sends to a master. docs/internals/proxy.md explains sessions, shared links, fences and the message
+ * SESSION: the command that a proxy sends to a master. docs/internals/failover.md explains sessions, shared links, fences and the message
  * backlog. A subcommand replies `OK` unless this list says otherwise.
  *
  * Sessions. A session belongs to the user who logged in. The other commands after OPEN have the numbers 1, 2, 3 and so on. After the

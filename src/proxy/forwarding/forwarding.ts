@@ -1,9 +1,12 @@
 /**
  * Sends the clients of a group's proxy to the source of a migration while the group's master says so
- * (docs/internals/migration.md#forwarding). The source is just another master with its own route, so a switch is a failover to the clients.
+ * (docs/internals/serve.md#migrations). The source is just another master with its own route, so a switch is a failover to the clients.
  *
  * Nothing here keeps a command from the wrong side: the source's fence and the target's gate do that. The route only spares the clients
  * those refusals, so a proxy that learns it late does no harm.
+ *
+ * Only a command that was refused or not sent moves to the other side. A session is resumed on its own side, even when that is closed. A
+ * subscriber has no position on the other side, so it is disconnected.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import { parseRoute, type MigrationRoute, type ProxyReport } from '../../base/resp/migration-route.js';

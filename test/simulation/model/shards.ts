@@ -1,5 +1,5 @@
 /**
- * All runs of one slot with one key that moves between shards which elect by themselves (docs/internals/cluster.md).
+ * All runs of one slot with one key that moves between shards which elect by themselves (docs/internals/failover.md#shard-elections).
  *
  * A shard is a replicated log, which group.ts models in detail. An election keeps the committed state, may keep the uncommitted one, and
  * ends the leader's connections. A claim on the bus may arrive at any later time, and always has the greater epoch.

@@ -47,7 +47,7 @@ test('each flag that a program declares is in the reference', () => {
 test('each environment variable is in the reference', () => {
   // `vedette serve` only refuses this one.
   const refused = 'VEDETTE_REPLICATE_FROM';
-  const pages = [COMMANDS, textOf('docs/reference/control.md#variables'), refused, ...INTERNAL_NAMES].join(
+  const pages = [COMMANDS, textOf('docs/reference/library.md#variables'), refused, ...INTERNAL_NAMES].join(
     ' ',
   );
   expect(missing(sourcesIn('src'), /\b(?:VEDETTE|REDISCLI)_[A-Z0-9_]*[A-Z]\b/g, pages)).toEqual([]);
@@ -58,4 +58,11 @@ test('each alert, and each metric that the alerts and the dashboard use, is in t
   expect(missing(rules, /(?<=alert: )\w+/g, METRICS)).toEqual([]);
   const users = (rules + textOf('conf/grafana-dashboard.json')).replaceAll(/_(bucket|sum|count)\b/g, '');
   expect(missing(users, /\b(?:vedette|redis)_\w+/g, METRICS)).toEqual([]);
+});
+
+test('each code of a finding is in the reference', () => {
+  const [codes] = /FINDING_CODES = [^;]*/.exec(textOf('src/operations/monitoring/model/status.ts'))!;
+  expect(missing(codes, /(?<=')[a-z-]+(?=')/g, textOf('docs/reference/metrics.md#finding-codes'))).toEqual(
+    [],
+  );
 });

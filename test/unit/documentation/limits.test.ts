@@ -1,12 +1,12 @@
-/** Tries the limits of docs/reference/limits.md that need little memory: the last accepted size works, and the next one gets the stated error. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+/**
+ * The limits of the protocol and of Lua, for which docs/reference/compatibility.md refers to this file. Each row has the error, the last
+ * size that is accepted, and a request of that size.
+ */
 import { describe, expect, test } from 'vitest';
 import { Scripting } from '../../../src/engine/scripting/scripting.js';
 import { encodeRequest } from '../../support/resp.js';
 import { TestServer } from '../../support/test-server.js';
 
-const PAGE = readFileSync(join(import.meta.dirname, '../../../docs/reference/limits.md'), 'utf8');
 const MIB = 1024 * 1024;
 
 type Case = [error: string, limit: number, bytesOf: (size: number) => string];
@@ -28,7 +28,6 @@ function check(directives: Record<string, string>, [error, limit, bytesOf]: Case
   });
   expect(accepted).not.toMatch(directives.requirepass === undefined ? /^-/m : /Protocol/);
   expect(refused).toContain(error);
-  expect(PAGE).toContain(`\`${error}\``);
 }
 
 describe('a client gets', () => {

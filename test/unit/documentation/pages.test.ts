@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path/posix';
 import { describe, expect, test } from 'vitest';
 import { anchorsIn } from '../../../scripts/reference/anchors.ts';
+import { PAGES_WITH_FIGURES, withFigures } from '../../../scripts/reference/figures.ts';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
 import { codeBlocks, ROOT, textOf } from '../../support/documentation.js';
 
@@ -14,7 +15,7 @@ const GUIDES = pagesIn('docs');
 const REFERENCE = pagesIn('docs/reference');
 const INTERNALS = pagesIn('docs/internals');
 const ALL_PAGES = [...pagesIn(''), ...GUIDES, ...REFERENCE, ...INTERNALS];
-/** Debian has no client for Java, so no test runs that example. docs/correctness.md says so. */
+/** Debian has no client for Java, so no test runs that example. docs/evidence.md says so. */
 const TESTED_LANGUAGES = ['js', 'python', 'go', 'ruby', 'yaml'];
 const TESTS = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
   .filter((name) => /^integration.*\.ts$|^(?!unit).*\.test\.ts$/.test(name))
@@ -117,8 +118,8 @@ describe('links', () => {
 
   test('that lead nowhere are found', () => {
     const text =
-      '# A `b`, c\n# A `b`, c\n[1](#a-b-c-1) [2](#a-b-c-2) [`3`](security.md#switch-tls-on) [4](security.md#none) [![5](none.png)](clients.md)';
-    expect(brokenLinks('docs/clients.md', text)).toEqual(['#a-b-c-2', 'security.md#none', 'none.png']);
+      '# A `b`, c\n# A `b`, c\n[1](#a-b-c-1) [2](#a-b-c-2) [`3`](evidence.md#performance) [4](evidence.md#none) [![5](none.png)](clients.md)';
+    expect(brokenLinks('docs/clients.md', text)).toEqual(['#a-b-c-2', 'evidence.md#none', 'none.png']);
   });
 
   test.each([
@@ -155,8 +156,10 @@ test('only the README explains when `npx` comes before a command', () => {
   expect(ALL_PAGES.filter((page) => textOf(page).includes('`npx`'))).toEqual(['README.md']);
 });
 
-test('each pause that the README quotes is in a table of docs/performance.md', () => {
-  const quoted = textOf('README.md').match(/\b\d[\d.]* m?s\b/g) ?? [];
-  expect(quoted).not.toEqual([]);
-  expect(quoted.filter((time) => !textOf('docs/performance.md').includes(`| ${time} |`))).toEqual([]);
+test.each(PAGES_WITH_FIGURES)('%s has the stored figures (`npm run docs` writes them)', (page) => {
+  const text = textOf(page);
+  const emptied = text.replaceAll(/(?<=<!-- figures: .*\n)[^]*?(?=<!-- \/figures)/g, '');
+  expect(emptied).not.toBe(text);
+  expect(withFigures(emptied)).toBe(text);
+  expect(emptied).not.toMatch(/\d ms\b/);
 });

@@ -1,5 +1,5 @@
 /**
- * The results of a comparison (results-file.ts writes and reads them). docs/internals/benchmarks.md lists the fields. An incompatible change
+ * The results of a comparison (results-file.ts writes and reads them). An incompatible change
  * increases the number in `schema`.
  *
  * All times are milliseconds. Fields named `atMs` count from the fault.

@@ -1,9 +1,14 @@
 /**
  * Bounds the time that commands take in one turn of the event loop, so that an overloaded server still sends heartbeats and responds to
- * votes and health checks. docs/internals/requests.md has the rules.
+ * votes and health checks.
  *
  * Commands run as they arrive until the turn's time is used up. From then on clients wait here, with their commands still in their input,
  * until the queue is empty again. Durations come from command-timing.ts, so the usual path reads no further clock.
+ *
+ * - Clients run in slices, and each command name gets equal time, so a GET overtakes a thousand clients that have sent KEYS.
+ * - The commands of members, and those that touch no data, go first.
+ * - A queued command has passed no check yet, so a deposed master refuses it.
+ * - The writes of a disconnected client still run (write-barriers.ts). Those of a proxy's broken link are dropped, because it resends them.
  */
 import type { Timer } from '../../../base/platform/platform.js';
 import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';

@@ -1,4 +1,14 @@
-/** The names of the objects in a backup location. An id begins with its time, so names sort by time. Pure. */
+/**
+ * The names of the objects in a backup location. An id begins with its time, so names sort by time. Pure.
+ *
+ * - `archive.json`: the id of the archive, and the kind of its source
+ * - `snapshots/ID/`: plain RDB files (`.rdb.age` if encrypted), their `manifest.json`, and a `.hold` during a restore
+ * - `stream/HOUR/ID.segment`: one line of JSON, then the bytes of its `pieces` as the servers sent them, or each encrypted with age
+ * - `access/ID.json`: the users and settings after a change
+ * - `index/ID.json`: a summary of many segments. The indexes and `archive.json` can be lost without harm.
+ * - `notes/`: see marker-objects.ts
+ * - `members/`: empty files, by which the members of a group check that they share the directory
+ */
 
 export const ARCHIVE_NAME = 'archive.json';
 export const SNAPSHOTS = 'snapshots/';

@@ -33,7 +33,7 @@ export function summaryLines(setup, summary) {
   ];
 }
 
-/** The tables of docs/performance.md. Each run is `{ setup, results, summary }`. */
+/** The tables of `--markdown`. Each run is `{ setup, results, summary }`. */
 export function markdownOfRuns(runs) {
   const summaries = runs
     .filter(({ summary }) => summary !== null)
