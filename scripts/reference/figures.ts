@@ -1,6 +1,6 @@
 /**
  * Writes the measured figures of the manual from the benchmarks' output in test/bench/results/. Each goes between the comments
- * `<!-- figures: NAME -->` and `<!-- /figures -->` of a page. Nothing is computed here: a table only selects and labels cells.
+ * `<!-- figures: NAME -->` and `<!-- /figures -->` of a page. A table only selects, rounds and labels cells.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { table } from './markdown.ts';
@@ -40,6 +40,8 @@ const withUnit = (cell: string, unit: string): string => (/\d$/.test(cell) ? `${
 
 const servePause = (event: string): string => withUnit(rowOf('serve', { event })('median ms'), 'ms');
 
+const shareOfCore = (row: Row): string => `${Math.round(Number(row('% of a core')))} %`;
+
 function destroyedByEmptyRestart(servers: string): string {
   const situation = 'The master crashes, and restarts immediately without data';
   return /(\d+) destroyed/.exec(rowOf('data-loss', { situation })(servers))?.[1] ?? '0';
@@ -55,7 +57,7 @@ function readmeTable(): string {
     ];
   };
   const cpu = (servers: string): string =>
-    withUnit(rowOf('everyday', { case: 'appendfsync always', servers })('% of a core'), '%');
+    shareOfCore(rowOf('everyday', { case: 'appendfsync always', servers }));
   return table(
     ['', ...products],
     [
@@ -102,11 +104,12 @@ function serveTable(): string {
 function everydayTable(): string {
   const names: Readonly<Record<string, string>> = { Vedette: VEDETTE_SERVE, stock: 'Valkey' };
   return table(
-    ['`appendfsync`', 'servers', '% of a core', 'median, ms', 'p99, ms'],
+    ['`appendfsync`', 'servers', 'share of a core', 'median, ms', 'p99, ms'],
     rowsOf('everyday').map((row) => [
       row('case').replace('appendfsync ', ''),
       names[row('servers')] ?? row('servers'),
-      ...['% of a core', 'median', '99 %'].map(row),
+      shareOfCore(row),
+      ...['median', '99 %'].map(row),
     ]),
   );
 }
