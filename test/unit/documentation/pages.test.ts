@@ -15,7 +15,6 @@ const GUIDES = pagesIn('docs');
 const REFERENCE = pagesIn('docs/reference');
 const INTERNALS = pagesIn('docs/internals');
 const ALL_PAGES = [...pagesIn(''), ...GUIDES, ...REFERENCE, ...INTERNALS];
-/** Debian has no client for Java, so no test runs that example. docs/evidence.md says so. */
 const TESTED_LANGUAGES = ['js', 'python', 'go', 'ruby', 'yaml'];
 const TESTS = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
   .filter((name) => /^integration.*\.ts$|^(?!unit).*\.test\.ts$/.test(name))
@@ -60,7 +59,6 @@ describe.each(['README.md', ...GUIDES, ...REFERENCE, ...INTERNALS])('%s', (page)
   test('marks the language of every code block', () => {
     const languages = [
       ...TESTED_LANGUAGES,
-      'java',
       'sh',
       'conf',
       'text',
