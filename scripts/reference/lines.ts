@@ -178,7 +178,7 @@ export const LINES = {
     'certificate*': '`INFO tls`: use, expiry, file and subject of each certificate',
     tls_files_refused: '`INFO tls`: why changed files are not in use; absent if they are',
     'migration_*':
-      'while a [migration](../moving.md) keeps the server closed: its `phase`, `source`, `failure` and `forwarding`',
+      'while a [migration](../moving.md) keeps the server closed: its `phase`, `source`, `failure`, `switching` (an unfinished cutover or rollback), `forwarding` and `proxy_problem`',
     'restore_incomplete restore_running restore_source restore_scope':
       'only with incomplete restores: their number; whether one is still running, its backup, and the options that select its keys',
     application_clients: "under `vedette serve`: the connected clients that are not the group's own",
