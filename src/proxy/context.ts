@@ -13,6 +13,8 @@ export interface ForwardingState {
   readonly changeCount: number;
   readonly isHolding: boolean;
   sideWith(server: MonitoredServer): MasterRoute | undefined;
+  /** Whether the clients have to leave this server's side. */
+  isLeaving(server: MonitoredServer): boolean;
   refresh(callback: (hasResponded: boolean) => void): void;
 }
 

@@ -58,7 +58,7 @@ export async function forward(context: MigrationContext): Promise<ForwardResult>
  * Refuses a rollback that would send the proxies, or the logins of their clients, to a source that does not accept them.
  * @param returned the users that the rollback gives to the source
  */
-export async function expectWayBack(
+export async function expectForwardableRollback(
   context: MigrationContext,
   inventory: Inventory,
   returned: readonly string[],

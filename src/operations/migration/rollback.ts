@@ -11,7 +11,7 @@ import { expectNoInterruption, retrying, type Confirm, type MigrationContext } f
 import { copyBack, type FlushCommand } from './copying/rollback-copy.js';
 import { formatDataset, readDataset } from './dataset-identities.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
-import { expectWayBack } from './forward.js';
+import { expectForwardableRollback } from './forward.js';
 import {
   expectFenceable,
   expectNoForeignFence,
@@ -79,7 +79,7 @@ export class Rollback {
       // A server that was down during an undo has kept its fence.
       const hasFence = inventory.servers.some((server) => hasMigrationFence(server, state.first));
       if (operation === undefined && !hasFence) return 'unchanged';
-      await retrying(context, () => expectWayBack(context, inventory, []));
+      await retrying(context, () => expectForwardableRollback(context, inventory, []));
       context.interruption?.defer();
       return (await undoCutover(context, operation ?? UNDOING)) ? 'undone' : await this.run();
     }
@@ -141,7 +141,7 @@ export class Rollback {
     const { source, target } = context;
     const keys = await retrying(context, async () => source.keyCount(await source.shards()));
     const users = await retrying(context, () => AclUserRollback.plan(context, state, inventory));
-    await retrying(context, () => expectWayBack(context, inventory, users.returned));
+    await retrying(context, () => expectForwardableRollback(context, inventory, users.returned));
     for (const name of users.missing)
       context.onEvent({
         event: 'warning',

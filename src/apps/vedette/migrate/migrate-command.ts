@@ -57,7 +57,10 @@ export function addMigrateCommands(
         millisecondsFrom(1),
         15_000,
       )
-      .option('--json', 'print JSON lines: progress has an event, and the last one has ok, or also code and error')
+      .option(
+        '--json',
+        'print JSON lines: progress has an event, and the last one has ok, or also code and error',
+      )
       .action(async () => {
         useDefaultCa(command, platform);
         const { runStep } = await import('./run-migration-step.js');
@@ -108,7 +111,8 @@ export function addMigrateCommands(
 }
 
 function addSourceOptions(command: Command, isRequired: boolean): void {
-  const description = 'the source: any server, sentinel, cluster node or member, as HOST:PORT or URL; add servers behind NAT with commas';
+  const description =
+    'the source: any server, sentinel, cluster node or member, as HOST:PORT or URL; add servers behind NAT with commas';
   command
     .addOption(new Option('--from <address>', description).makeOptionMandatory(isRequired))
     .option('--name <name>', "the master's name, if the source's sentinels monitor several")
