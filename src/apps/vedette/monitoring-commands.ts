@@ -1,5 +1,5 @@
 /** The command lines of `vedette status`, `load`, `history` and `watch`. Their code is loaded when they run. */
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import type { Platform } from '../../base/platform/platform.js';
 import type { Terminal } from '../../base/platform/terminal.js';
 import { addListenTlsOptions } from './listener-tls-flags.js';
@@ -14,6 +14,7 @@ interface PrintFlags extends TargetFlags {
   readonly json?: true;
   readonly all?: true;
   readonly harden?: true;
+  readonly canStop?: string;
 }
 
 export function addMonitoringCommands(
@@ -31,6 +32,12 @@ export function addMonitoringCommands(
   )
     .option('--all', 'show every server, sentinel, verdict and command')
     .option('--harden', 'print the steps to lossless and fast failovers for these sentinels or this cluster')
+    .addOption(
+      new Option(
+        '--can-stop <host:port>',
+        'exit with 0 only if this sentinel, server or node may stop now; for a master, print its switchover',
+      ).conflicts('harden'),
+    )
     .option('--json', 'print one JSON object')
     .addHelpText('after', '\nExit status: 0 healthy, 1 a failover would not work now, 2 down')
     .action(async (_member: unknown, flags: PrintFlags, command: Command) => {
@@ -38,6 +45,10 @@ export function addMonitoringCommands(
       if (flags.harden) {
         const { harden } = await import('./status/harden.js');
         return onStatus(await harden(access, screenFor(flags), flags));
+      }
+      if (flags.canStop !== undefined) {
+        const { canStop } = await import('./status/can-stop.js');
+        return onStatus(await canStop(flags.canStop, access, screenFor(flags), flags));
       }
       const { status } = await import('./status/status.js');
       onStatus(await status(access, screenFor(flags), flags.all ?? false));

@@ -11,6 +11,7 @@ import '../../../src/apps/vedette/serve/changes-and-secret-commands.js';
 import '../../../src/apps/vedette/serve/member-discovery.js';
 import '../../../src/apps/vedette/serve/member-client.js';
 import '../../../src/apps/vedette/serve/admin-commands.js';
+import '../../../src/apps/vedette/status/can-stop.js';
 import '../../../src/apps/vedette/status/harden.js';
 import '../../../src/apps/vedette/status/history.js';
 import '../../../src/apps/vedette/status/load-command.js';

@@ -1,13 +1,13 @@
 /** `vedette status --harden`: prints the steps to lossless and fast failovers as a shell script. It changes nothing itself. */
 import { hardeningOf } from '../../../operations/monitoring/hardening/hardening.js';
 import { findOpenAccess } from '../../../operations/monitoring/hardening/unauthenticated-access.js';
-import type { CliPrefixes, Hardening } from '../../../operations/monitoring/hardening/hardening-script.js';
-import { line } from '../../../operations/monitoring/model/advice/step.js';
+import type { Hardening } from '../../../operations/monitoring/hardening/hardening-script.js';
 import { assess } from '../../../operations/monitoring/model/assess-topology.js';
 import { TopologySurvey } from '../../../operations/monitoring/reading/topology-survey.js';
 import type { OutputPrinter } from '../output-printer.js';
 import type { Access, TargetFlags } from '../target-flags.js';
 import { wrap } from '../text-layout.js';
+import { prefixesOf, printComment } from './script-output.js';
 
 const OF_MEMBERS = 'The members of `vedette serve` choose their own settings for failovers.';
 const OF_SINGLE_SERVER =
@@ -40,32 +40,12 @@ async function plan(access: Access, flags: TargetFlags): Promise<Hardening | str
   }
 }
 
-/** vedette-cli reads the same variables as this command, so only the passwords on the command line are lost. With `-e` errors reach the shell. */
-function prefixesOf({ cli, target }: Access, flags: TargetFlags): CliPrefixes {
-  const optionsOf = (values: Record<string, string | undefined>): string[] =>
-    Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
-  const server = [...cli, '-e', ...optionsOf({ user: flags.user, 'password-file': flags.passwordFile })];
-  const ofSentinels = {
-    'sentinel-user': flags.sentinelUser,
-    'sentinel-password-file': flags.sentinelPasswordFile,
-  };
-  const hasPassword = [target.serverCredentials, target.sentinelCredentials].some(
-    ({ password }) => password !== undefined,
-  );
-  return {
-    server: line(server),
-    sentinel: line([...server, ...optionsOf(ofSentinels)]),
-    withoutLogin: line([...cli, '-e', ...(hasPassword ? ['--no-auth-warning', '-a', ''] : [])]),
-  };
-}
-
 function printScript(
   screen: OutputPrinter,
   { steps, notes, permissions }: Hardening,
   flags: TargetFlags,
 ): void {
-  const comment = (text: string): void =>
-    screen.line(screen.colors.dim(`# ${wrap(text, 2).replaceAll('\n ', '\n#')}`));
+  const comment = (text: string): void => printComment(screen, text);
   const { password, sentinelPassword, user, sentinelUser = user } = flags;
   if (steps.length === 0) comment('There is nothing to run.');
   else {
