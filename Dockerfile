@@ -19,7 +19,8 @@ RUN touch -t 200001010000 /opt/vedette/dist/bundles/*.cjs \
  && vedette --version && vedette serve --help > /dev/null \
  && vedette-server --version && vedette-sentinel --version && vedette-cli --version \
  && mkdir -p /data && chown 999:999 /data && chmod 1777 /data
-# Charts and Compose files for the images of Redis and Valkey use these names, and keep their data in the working directory.
+# Charts and Compose files for the images of Redis and Valkey use these names, and keep their data in the working directory. Unlike there,
+# protected mode is on, so a server needs `requirepass`. A server that is started as root runs as the owner of /data.
 RUN for name in server sentinel cli check-aof check-rdb; do \
       for project in redis valkey; do ln -s /opt/vedette/bin/vedette-$name /usr/local/bin/$project-$name; done; \
     done \

@@ -1,5 +1,5 @@
 /**
- * Runs each client library through a kill and a partition, and writes the table of docs/reference/clients.md.
+ * Runs each client library through a kill and a partition, and writes the table of test/bench/results/clients.md.
  *
  * Usage: npm run bench -- clients [--only 'NAME VERSION,...'] [--parallel 2] [--resume]
  *
@@ -19,7 +19,7 @@ import { GLIDE, librariesIn, prepare } from './clients/libraries.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const DIRECTORY = join(ROOT, '.test-results', 'clients');
-const PAGE = join(ROOT, 'docs/reference/clients.md');
+const PAGE = join(ROOT, 'test/bench/results/clients.md');
 const VEDETTE = join(ROOT, 'bin/vedette');
 const FAULTS = ['kill', 'partition-master'];
 const TITLES = { sentinel: 'Sentinel', cluster: 'Cluster', proxy: 'proxy' };

@@ -20,6 +20,7 @@ import { runVedetteCli } from '../support/cluster-cli.js';
 import { clusterEngines } from '../support/cluster-engines.js';
 import { shellBlocks } from '../support/documentation.js';
 import { freeFirstPort } from '../support/ports.js';
+import { quotesOf } from '../support/procedures.js';
 import { needsEngines } from '../support/programs.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
@@ -28,6 +29,7 @@ const ROOT = resolve(import.meta.dirname, '../..');
 const platform = createNodePlatform();
 const NODE_COUNT = 8;
 const blocks = shellBlocks('docs/cluster.md');
+const quote = quotesOf('docs/cluster.md');
 const stops: (() => void)[] = [];
 
 afterEach(() => stops.splice(0).forEach((stop) => stop()));
@@ -128,7 +130,7 @@ class Guide {
     return this.firstPort + shown - 7000;
   }
 
-  private translate(text: string): string {
+  translate(text: string): string {
     return text.replace(/\b700[0-7]\b/g, (port) => String(this.port(Number(port))));
   }
 
@@ -167,24 +169,11 @@ async function interruptMove(guide: Guide): Promise<void> {
 describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine) => {
   needsEngines(engine);
   test('works when all commands are run in order', { timeout: 180_000 }, async () => {
-    expect(blocks).toHaveLength(14);
+    expect(blocks).toHaveLength(12);
     const guide = await Guide.open(engine);
-    const [
-      startNodes,
-      create,
-      look,
-      write,
-      startMore,
-      addReplica,
-      reshard,
-      removeReplica,
-      moveBack,
-      removeMaster,
-      end,
-      moveAtomically,
-      repair,
-      follow,
-    ] = blocks;
+    // proxy/cluster.test.ts runs the block about the proxy.
+    const [startNodes, create, write, , startMore, addReplica, reshard, ...further] = blocks;
+    const [removeReplica, moveBack, removeMaster, follow, repair] = further;
 
     await guide.run(startNodes);
     await waitUntil(platform, 20_000, async () => {
@@ -193,11 +182,13 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
     });
     expect(await guide.run(create)).toContain('[OK] All 16384 slots covered.');
     await guide.agreed(6);
-    const seen = await guide.run(look);
+    const seen = await guide.run(quote('vedette-cli --cluster check 127.0.0.1:7000'));
     expect(seen).toContain('[OK] All nodes agree about slots configuration.');
-    expect(seen).toContain('cluster_known_nodes:6');
 
-    expect(await guide.run(write)).toBe('OK\nAnn\n42\n8106\n');
+    expect(await guide.run(write)).toBe('OK\n8106\n');
+    expect(await guide.run('vedette-cli -p 7000 GET {user1}:age')).toContain(
+      guide.translate(quote('MOVED 8106 127.0.0.1:7001')),
+    );
     const refused = await guide.run('vedette-cli -c -p 7000 MSET user1:name Ann user1:age 42');
     expect(refused).toContain('CROSSSLOT');
 
@@ -222,7 +213,9 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
     await guide.agreed(6);
     if (engine === 'vedette') {
       const before = await guide.slotsOf(7002);
-      expect(await guide.run(moveAtomically!)).toContain('6000-6099 8100-8199');
+      const target = await guide.cli(7002, 'CLUSTER MYID');
+      await guide.cli(7001, `${quote('CLUSTER MIGRATESLOTS')} SLOTSRANGE 6000 6099 8100 8199 NODE ${target}`);
+      expect(await guide.cli(7001, quote('CLUSTER GETSLOTMIGRATIONS'))).toContain('6000-6099 8100-8199');
       await waitUntil(platform, 30_000, async () =>
         (await guide.slotsOf(7002)) === before + 200 ? null : 'not moved',
       );
@@ -230,7 +223,7 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
       await guide.agreed(6);
       await interruptMove(guide);
       expect(await guide.run(repair!)).toContain('>>> Case 1: Moving slot 7365');
-      await guide.run('vedette-cli --cluster call 127.0.0.1:7000 CONFIG SET cluster-election-delay fast');
+      await guide.run('vedette-cli --cluster check 127.0.0.1:7000');
     }
     expect(await writer.lostWrites()).toEqual([]);
     expect(await guide.run('vedette-cli -c -p 7002 GET {user1}:age')).toBe('42\n');
@@ -238,7 +231,8 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
     await expect
       .poll(() => guide.run(`timeout 5 ${follow!.trim()} || true`), { timeout: 90_000 })
       .toContain('psubscribe');
-    await guide.run(end!);
+    for (let port = 7000; port < 7000 + NODE_COUNT; port++)
+      await guide.run(`vedette-cli -p ${port} SHUTDOWN NOSAVE`);
   });
 });
 

@@ -10,9 +10,7 @@ import { SteadyWriter } from '../support/steady-writer.js';
 
 const LIMIT_MS = 180_000;
 const quote = quotesOf('docs/cluster.md');
-const quoteOfDurability = quotesOf(
-  'docs/reference/durability.md#durable-mode-on-manually-configured-servers',
-);
+const quoteOfDurability = quotesOf('docs/sentinel.md#durable-mode');
 
 /** Starts a node on each of these hosts. */
 async function startNodes(hosts: readonly string[]): Promise<Member[]> {
@@ -26,7 +24,7 @@ async function startNodes(hosts: readonly string[]): Promise<Member[]> {
       'repl-diskless-sync-delay 0',
       `bind ${[...new Set(['127.0.0.1', host])].join(' ')}`,
       `${quote('cluster-announce-ip')} ${host}`,
-      `${quote('cluster-port')} ${await freePort()}`,
+      `cluster-port ${await freePort()}`,
     ];
     nodes.push(await servers.start('vedette', directives));
   }

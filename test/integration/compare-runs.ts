@@ -6,7 +6,6 @@ import { afterAll, expect } from 'vitest';
 import { parseResults } from '../../src/apps/vedette/compare/results-file.js';
 import type { CompareResults } from '../../src/apps/vedette/compare/results.js';
 import { runVedette } from '../../src/apps/vedette/program.js';
-import { shellBlocks } from '../support/documentation.js';
 import { platformInOneSession } from '../support/one-session.js';
 import { needsEngines } from '../support/programs.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
@@ -16,22 +15,24 @@ export const directory = mkdtempSync(join(tmpdir(), 'vedette-compare-'));
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-/** The commands of the page, without the name of the program. */
-export const SHOWN = shellBlocks('docs/sentinel.md#compare-them-on-your-machine')
-  .flatMap((block) => block.trim().split('\n'))
-  .map((line) => line.replace(/^vedette compare /, '').split(' '));
+/** The flags of typical commands. */
+export const TYPICAL_FLAGS = [
+  '--fault kill --trials 10 --engine vedette,stock --out report.html --json results.json',
+  '--from results.json --out report.html',
+  '--fault flap --out flap.html',
+].map((line) => line.split(' '));
 
 /** With a shorter timeout a busy machine causes failovers of its own, and the tests count them. */
 export const DOWN_AFTER_MS = 2000;
 
-/** Runs the command of a page with one short trial of each kind and by default with stock servers. */
+/** Runs a typical command with one short trial of each kind and by default with stock servers. */
 export async function compareOnce(
   fault: string,
   engine = 'stock',
   ...further: string[]
 ): Promise<{ results: CompareResults; said: string }> {
   needsEngines(engine);
-  const shown = SHOWN.find((flags) => flags[1] === fault) ?? ['--fault', fault];
+  const shown = TYPICAL_FLAGS.find((flags) => flags[1] === fault) ?? ['--fault', fault];
   const file = join(directory, `${fault}.json`);
   const terminal = new ScriptedTerminal(false);
   const shorter = ['--trials', '1', '--down-after', String(DOWN_AFTER_MS), '--rate', '200', '--clients', '4'];

@@ -14,7 +14,14 @@ import { exampleResults, resultsOf } from '../support/comparison.js';
 import { newPage } from '../support/dashboard.js';
 import { needs } from '../support/programs.js';
 import { ScriptedTerminal } from '../support/scripted-terminal.js';
-import { compareOnce, directory, inDirectory, platform, SHOWN, TRIALS_LIMIT_MS } from './compare-runs.js';
+import {
+  compareOnce,
+  directory,
+  inDirectory,
+  platform,
+  TYPICAL_FLAGS,
+  TRIALS_LIMIT_MS,
+} from './compare-runs.js';
 
 const run = promisify(execFile);
 
@@ -104,7 +111,7 @@ document.body.append(Object.assign(document.createElement('output'), { textConte
 describe('the report in a browser', () => {
   needs('chromium');
   test('shows the scorecard, the causes, the charts and the figures without errors', async () => {
-    const redraw = inDirectory(SHOWN.find(([flag]) => flag === '--from')!);
+    const redraw = inDirectory(TYPICAL_FLAGS.find(([flag]) => flag === '--from')!);
     const [, resultsFile, , reportFile] = redraw as [string, string, string, string];
     writeFileSync(resultsFile, JSON.stringify(exampleResults()));
     expect(

@@ -1,10 +1,10 @@
-/** Runs the commands and programs of docs/discovery.md, with ioredis and node-redis, while a master hangs. */
+/** Runs the commands and programs for master discovery, with ioredis and node-redis, while a master hangs. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { afterAll, describe, expect, test } from 'vitest';
 import { startCluster, startSentinelTopology } from '../../src/index.js';
 import { exampleOf, GuideProject, shellBlocks } from '../support/documentation.js';
 
-const PAGE = 'docs/discovery.md#discovery';
+const PAGE = 'docs/clients.md#master-discovery';
 const LIMIT_MS = 60_000;
 const TEST_LIMIT_MS = 240_000;
 const project = new GuideProject();
@@ -73,6 +73,73 @@ setInterval(async () => {
   } catch {}
 }, 50);
 `;
+const CLUSTER_COMMANDS = `
+vedette discover --cluster 127.0.0.1:7000 --cluster 127.0.0.1:7001
+vedette discover --cluster 127.0.0.1:7000 --key user:1
+vedette discover --cluster 127.0.0.1:7000 --slot 3999 --watch --json
+`;
+const CLUSTER_DISCOVERY = `
+import { ClusterDiscovery } from 'vedette/client';
+
+const discovery = new ClusterDiscovery({
+  nodes: [
+    { host: '10.0.0.1', port: 7000 },
+    { host: '10.0.0.2', port: 7000 },
+  ],
+  livenessPing: { intervalMs: 100, deadlineMs: 500 },
+});
+discovery.on('master', (master, previous) => console.log(\`slots \${master.name}:\`, master.address));
+discovery.on('lost', (master, reason) => console.error(\`slots \${master.name}:\`, reason.message));
+discovery.start();
+discovery.moved(3999, { host: '10.0.0.2', port: 7000 });
+`;
+/** How each library follows the events. docs/reference/library.md describes that for a cluster. */
+const CLIENTS = {
+  'sentinel ioredis': exampleOf(PAGE, 'sentinel ioredis'),
+  'sentinel node-redis': `
+import { createClient } from 'redis';
+
+let redis;
+discovery.on('master', ({ address }) => {
+  redis = createClient({ socket: { ...address, reconnectStrategy: false } });
+  redis.on('error', () => {});
+  redis.connect().catch(() => {});
+});
+discovery.on('lost', () => {
+  if (redis.isOpen) redis.destroy();
+});
+`,
+  'cluster ioredis': `
+import { Cluster } from 'ioredis';
+
+const redis = new Cluster((await discovery.resolveAll()).map(({ address }) => address));
+redis.on('error', () => {});
+discovery.on('lost', ({ address }) => {
+  for (const node of redis.nodes('all')) {
+    if (node.options.host === address.host && node.options.port === address.port) node.disconnect();
+  }
+});
+discovery.on('master', () => redis.refreshSlotsCache());
+`,
+  'cluster node-redis': `
+import { createCluster } from 'redis';
+
+let redis;
+async function open() {
+  const masters = await discovery.resolveAll();
+  redis = createCluster({ rootNodes: masters.map(({ address }) => ({ socket: address })) });
+  redis.on('error', () => {});
+  await redis.connect();
+}
+await open();
+discovery.on('lost', () => {
+  if (redis.isOpen) redis.destroy();
+});
+discovery.on('master', (master, previous) => {
+  if (previous !== null) open().catch((error) => console.error(error.message));
+});
+`,
+};
 const WRITERS = {
   'sentinel ioredis': `const write = async () => (await redis.set('key', '1'), redis.info('server'));`,
   'sentinel node-redis': `const write = async () => (await redis.set('key', '1'), redis.info('server'));`,
@@ -101,10 +168,10 @@ function reachable(example: string, ports: readonly number[], timeoutOption: str
     .replace('deadlineMs: 500 }', `${TIMEOUTS}, ${timeoutOption}: 5000`);
 }
 
-/** The commands of one code block of the page, with real ports. */
-function commandsOf(block: number, ports: Readonly<Record<number, number>>): string[] {
-  return shellBlocks(PAGE)
-    [block]!.trim()
+/** The commands of one code block, with real ports. */
+function commandsOf(block: string, ports: Readonly<Record<number, number>>): string[] {
+  return block
+    .trim()
     .split('\n')
     .map(
       (line) =>
@@ -119,9 +186,12 @@ describe.concurrent('with sentinels', { timeout: TEST_LIMIT_MS }, () => {
     const ports = topology.sentinels.map(({ port }) => port);
     const discovery = reachable(exampleOf(PAGE, 'sentinel'), ports, 'sentinelTimeoutMs');
     const programs = (['sentinel ioredis', 'sentinel node-redis'] as const).map((name) =>
-      RunningProgram.of(name, `${discovery}${exampleOf(PAGE, name)}${WRITERS[name]}${WRITE}`),
+      RunningProgram.of(name, `${discovery}${CLIENTS[name]}${WRITERS[name]}${WRITE}`),
     );
-    const [once, watch] = commandsOf(0, { 26379: ports[0]!, 26380: ports[1]! }) as [string, string];
+    const [once, watch] = commandsOf(shellBlocks(PAGE)[0], { 26379: ports[0]!, 26380: ports[1]! }) as [
+      string,
+      string,
+    ];
     const master = await topology.master();
     expect(await new RunningProgram('sh', '-c', once).ends()).toBe(`127.0.0.1:${master.port}\n`);
     const watching = new RunningProgram('sh', '-c', `exec ${watch}`);
@@ -140,12 +210,12 @@ describe.concurrent('in a cluster', { timeout: TEST_LIMIT_MS }, () => {
   test('the programs follow the failover in a cluster, and the commands print the masters', async () => {
     await using cluster = await startCluster({ nodeTimeoutMs: 2000 });
     const ports = cluster.nodes.map(({ port }) => port);
-    const program = exampleOf(PAGE, 'cluster') + exampleOf(PAGE, 'moved');
+    const program = CLUSTER_DISCOVERY;
     const discovery = reachable(program, ports, 'nodeTimeoutMs');
     const programs = (['cluster ioredis', 'cluster node-redis'] as const).map((name) =>
-      RunningProgram.of(name, `${discovery}${exampleOf(PAGE, name)}${WRITERS[name]}${WRITE}`),
+      RunningProgram.of(name, `${discovery}${CLIENTS[name]}${WRITERS[name]}${WRITE}`),
     );
-    const commands = commandsOf(1, { 7000: ports[0]!, 7001: ports[1]! });
+    const commands = commandsOf(CLUSTER_COMMANDS, { 7000: ports[0]!, 7001: ports[1]! });
     const [all, ofKey, watch] = commands as [string, string, string];
     const masters = cluster.nodes.slice(0, 3).map(({ port }) => `127.0.0.1:${port}`);
     const said = await new RunningProgram('sh', '-c', all).ends();

@@ -1,4 +1,4 @@
-/** Runs the commands and the program of docs/reference/durability.md. */
+/** Runs the commands for durable mode, and the repeatable write of docs/clients.md. */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,11 +10,13 @@ import { exampleOf, GuideProject, shellBlocks } from '../support/documentation.j
 import { freeFirstPort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 
-const PAGE = 'docs/reference/durability.md#durable-mode-on-manually-configured-servers';
+const PAGE = 'docs/sentinel.md#durable-mode';
 const LIMIT_MS = 240_000;
 const run = promisify(execFile);
 const project = new GuideProject();
-const [start, switchOn, compare] = shellBlocks(PAGE).map((block) => block.trim()) as [string, string, string];
+const [switchOn] = shellBlocks(PAGE);
+const start = 'vedette up sentinel --durable';
+const compare = 'vedette compare --durable --fault partition-master --out durable.html';
 
 afterAll(() => project.remove());
 
@@ -24,8 +26,8 @@ async function shell(command: string): Promise<string> {
   return (await run('sh', ['-ec', command], options)).stdout;
 }
 
-describe('docs/reference/durability.md', { timeout: LIMIT_MS }, () => {
-  test('the first command starts a group that counts all its servers', async () => {
+describe('durable mode', { timeout: LIMIT_MS }, () => {
+  test('`vedette up` starts a group that counts all its servers', async () => {
     const port = await freeFirstPort(3, 20_000);
     const ask = 'vedette-cli -p $VEDETTE_MASTER_PORT INFO replication';
     const said = await shell(`${start} --port ${port} --exec '${ask}'`);
@@ -47,12 +49,15 @@ describe('docs/reference/durability.md', { timeout: LIMIT_MS }, () => {
   test('the program gets its replies, and a repeated deposit counts once', async () => {
     const topology = await startSentinelTopology({ durable: true });
     try {
-      const program = exampleOf('docs/discovery.md', 'retry').replace(
-        '26379',
-        String(topology.sentinels[0]!.port),
-      );
-      const again = "console.log('again', await untilDone(() => redis.eval(DEPOSIT, 2, ...keys, 50)));";
-      const file = project.write('retry.js', `${program}\n${again}\nredis.disconnect();\n`);
+      const program = [
+        "import { Redis } from 'ioredis';",
+        `const redis = new Redis(${JSON.stringify(topology.ioredis())});`,
+        exampleOf('docs/clients.md', 'retry'),
+        "console.log('balance', await deposit());",
+        "console.log('again', await deposit());",
+        'redis.disconnect();',
+      ];
+      const file = project.write('retry.js', program.join('\n'));
       expect(await shell(`node ${file}`)).toBe('balance 50\nagain 50\n');
     } finally {
       await topology.stop();

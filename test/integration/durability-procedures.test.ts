@@ -1,5 +1,5 @@
 /**
- * Follows the procedures of docs/reference/durability.md with real processes, one after the other, while a client with default
+ * Follows the procedures of docs/sentinel.md#durable-mode with real processes, one after the other, while a client with default
  * settings writes. test/unit/documentation/durable-commands.test.ts has the page's single commands.
  */
 import { execFile } from 'node:child_process';
@@ -9,13 +9,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import type { Member } from '../../src/apps/topologies/member.js';
 import { startSentinelTopology, type SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
-import { codeBlocks, GuideProject } from '../support/documentation.js';
+import { GuideProject, shellBlocks } from '../support/documentation.js';
 import { RealServers, until } from '../support/real-servers.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const LIMIT_MS = 180_000;
 const QUICK_SYNC = 'repl-diskless-sync-delay 0';
-const blocks = codeBlocks('docs/reference/durability.md#durable-mode-on-manually-configured-servers');
+const [SWITCH_ON] = shellBlocks('docs/sentinel.md#durable-mode');
 const project = new GuideProject();
 const furtherServers = new RealServers();
 
@@ -32,12 +32,21 @@ function field(server: Member, name: string): Promise<string | undefined> {
   return server.info(name, 'replication');
 }
 
-/** Runs a block of the page, in which the text `shown` is replaced by `actual`. */
-async function run(name: string, shown = '', actual = ''): Promise<void> {
-  const commands = blocks.find((block) => block.name === name)!.text.replaceAll(shown, actual);
-  const env = project.environment({ MASTER: portOf(master), REPLICAS: replicas.map(portOf).join(' ') });
-  const { stdout } = await promisify(execFile)('sh', ['-ec', commands], { env, timeout: LIMIT_MS });
-  expect(stdout).not.toContain('ERR');
+async function switchOn(server: Member): Promise<void> {
+  const commands = SWITCH_ON.replaceAll('6379', portOf(server));
+  const options = { env: project.environment(), timeout: LIMIT_MS };
+  expect((await promisify(execFile)('sh', ['-ec', commands], options)).stdout).not.toContain('ERR');
+}
+
+async function setAcknowledgements(count: number, servers: readonly Member[]): Promise<void> {
+  for (const server of servers) {
+    await server.call('CONFIG', 'SET', 'min-replicas-to-acknowledge', String(count));
+    await server.call('CONFIG', 'REWRITE');
+  }
+}
+
+function untilSafe(): Promise<void> {
+  return until(async () => (await field(master, 'durable_survives_failure')) === '1', master);
 }
 
 async function startReplica(): Promise<void> {
@@ -74,10 +83,10 @@ afterAll(async () => {
   project.remove();
 });
 
-describe('the procedures of docs/reference/durability.md', { timeout: LIMIT_MS }, () => {
+describe('the procedures of docs/sentinel.md#durable-mode', { timeout: LIMIT_MS }, () => {
   test('switch the mode on', async () => {
-    for (const server of [...replicas, master]) await run('switch-on', '6379', portOf(server));
-    await run('wait');
+    for (const server of [...replicas, master]) await switchOn(server);
+    await untilSafe();
     await writer.progress();
     expect(await field(master, 'durable_members')).toBe('3');
   });
@@ -90,7 +99,7 @@ describe('the procedures of docs/reference/durability.md', { timeout: LIMIT_MS }
         replicas.push(server);
       }
       await server.start(LIMIT_MS);
-      await run('wait');
+      await untilSafe();
       await writer.progress();
     }
     expect(await field(master, 'durable_members')).toBe('3');
@@ -99,34 +108,34 @@ describe('the procedures of docs/reference/durability.md', { timeout: LIMIT_MS }
   test('replace a server, after which the master may die', async () => {
     await stop(replicas.pop()!);
     await startReplica();
-    await run('wait');
+    await untilSafe();
     await master.kill();
     await untilReplaced();
     await writer.progress();
     await startReplica();
-    await run('wait');
+    await untilSafe();
     expect(await field(master, 'durable_members')).toBe('3');
   });
 
   test('grow to five servers, and shrink again', async () => {
     await Promise.all([startReplica(), startReplica()]);
     await until(async () => (await field(master, 'durable_members')) === '5', master);
-    await run('grow');
-    await run('wait');
+    await setAcknowledgements(2, [...replicas, master]);
+    await untilSafe();
     await writer.progress();
     expect(await field(master, 'durable_answers_needed')).toBe('3');
 
-    await run('grow', 'acknowledge 2', 'acknowledge 1');
-    await run('wait');
+    await setAcknowledgements(1, [...replicas, master]);
+    await untilSafe();
     for (const replica of replicas.splice(2)) {
       await stop(replica);
-      await run('wait');
+      await untilSafe();
     }
     expect(await field(master, 'durable_members')).toBe('3');
   });
 
   test('switch the mode off, and no acknowledged write was lost in any procedure', async () => {
-    await run('switch-off');
+    await setAcknowledgements(0, [master, ...replicas]);
     expect(await field(master, 'durable_state')).toBeUndefined();
     expect(await writer.lostWrites()).toEqual([]);
   });

@@ -1,4 +1,4 @@
-/** The procedures of docs/reference/failover.md#guards with real processes, while a client writes. */
+/** The procedures of docs/reference/guards.md with real processes, while a client writes. */
 import { appendFileSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ import { needs } from '../support/programs.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const platform = createNodePlatform();
-const quote = quotesOf('docs/reference/failover.md');
+const quote = quotesOf('docs/reference/guards.md');
 /** Longer than a test, so that a failover does not come from silence. */
 const LONG_MS = 300_000;
 const TEST = { timeout: 2 * LIMIT_MS };
@@ -81,11 +81,11 @@ test('with sentinels: an empty master, a preferred zone, and addresses that are 
 
   await (await group.master()).call('DEL', 'a', 'b', 'c', 'd');
   writer = await writeThrough(sentinels);
-  await toAll(quote('SENTINEL SET mymaster preferred-zone east'));
+  await toAll('SENTINEL SET mymaster preferred-zone east');
   await waitFor(
     async () => (await replicasAt(sentinels[0])).get(east.address.port)?.get('master-link-status') === 'ok',
   );
-  expect(await send(sentinels[0], quote('SENTINEL FAILOVER mymaster COORDINATED'))).toBe('OK');
+  expect(await send(sentinels[0], 'SENTINEL FAILOVER mymaster COORDINATED')).toBe('OK');
   await waitForMaster(sentinels, east);
   expect(await writer.lostWrites()).toEqual([]);
 
@@ -99,10 +99,7 @@ test('with sentinels: an empty master, a preferred zone, and addresses that are 
     async () => (await replicasAt(sentinels[0])).get(port)?.get('master-port') === String(east.address.port),
   );
   await west[1].kill();
-  const forgetSoon = quote('SENTINEL SET mymaster forget-after-milliseconds 3600000').replace(
-    '3600000',
-    '200',
-  );
+  const forgetSoon = 'SENTINEL SET mymaster forget-after-milliseconds 200';
   await send(sentinels[0], `${forgetSoon} down-after-milliseconds 1000`);
   await waitFor(async () => !(await replicasAt(sentinels[0])).has(port));
   expect(await send(sentinels[1], quote('SENTINEL RESET mymaster'))).toBe(1);
@@ -148,7 +145,7 @@ test(
 
     for (const [line, fullSyncs] of [
       ['', '0'],
-      [quotesOf('docs/reference/persistence.md')('aof-resume-replication no'), '1'],
+      [quote('aof-resume-replication no'), '1'],
     ]) {
       await writer.progress();
       await waitFor(async () => {

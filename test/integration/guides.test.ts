@@ -43,10 +43,14 @@ test('docs/sentinel.md: a sentinel starts from the sample configuration and repl
     .replace('port 26379', `port ${port}`)
     .replace('127.0.0.1 6379 2', `127.0.0.1 ${master.port} 1`);
   const file = project.write('sentinel.conf', sample);
-  const started = execFile('sh', ['-ec', `exec ${start.replace('/etc/vedette/sentinel.conf', file)}`], {
-    cwd: project.directory,
-    env: project.environment(),
-  });
+  const started = execFile(
+    'sh',
+    ['-ec', `exec ${start.trim().replace('/etc/vedette/sentinel.conf', file)}`],
+    {
+      cwd: project.directory,
+      env: project.environment(),
+    },
+  );
   try {
     const here = ask.replaceAll('26379', port);
     const isUp = `until vedette-cli -p ${port} PING > /dev/null 2>&1; do sleep 0.1; done`;

@@ -3,21 +3,20 @@ import { symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { runProgram } from '../support/controlled-topology.js';
-import { codeBlocks, GuideProject, shellBlocks } from '../support/documentation.js';
+import { codeBlocks, GuideProject, ROOT, shellBlocks } from '../support/documentation.js';
 import { needs } from '../support/programs.js';
 
 needs('posix', 'loopback-addresses', 'redis-py');
 
-const PAGE = 'docs/own-application.md';
+const PAGE = 'docs/testing.md';
 const LONG = { timeout: 400_000 };
 const project = new GuideProject();
 afterAll(() => project.remove());
 
 const FILES = {
-  'app.py': 'application',
+  'app.py': 'service',
   'conftest.py': 'fixture',
   'test_orders.py': 'pytest',
-  'FailoverTest.java': 'java',
 };
 for (const [file, example] of Object.entries(FILES))
   project.write(file, codeBlocks(PAGE).find(({ name }) => name === example)!.text);
@@ -29,13 +28,16 @@ project.write(
 // Debian's packages are for this Python, which may not be the first one on the path.
 symlinkSync('/usr/bin/python3', join(project.directory, 'python3'));
 
-async function run(section: string, further = ''): Promise<string> {
+function run(section: string, further = ''): Promise<string> {
+  return shell(`${shellBlocks(`${PAGE}#${section}`)[0].trimEnd()} ${further}`);
+}
+
+async function shell(command: string): Promise<string> {
   const env = project.environment();
-  const [command] = shellBlocks(`${PAGE}#${section}`);
   const PATH = [project.directory, env.PATH].join(delimiter);
   const { status, output, errors } = await runProgram(
     'sh',
-    ['-ec', `${command.trimEnd()} ${further}`],
+    ['-ec', command],
     { ...env, PATH },
     project.directory,
   );
@@ -45,7 +47,7 @@ async function run(section: string, further = ''): Promise<string> {
 
 test('the program follows a planned failover in each kind of topology', LONG, async () => {
   const output = await run(
-    'measure-your-program',
+    'test-a-service',
     '--topology cluster,guarded-sentinel,serve --fault manual --trials 1 --max-pause 60s',
   );
   expect(output).toMatch(/^manual( +pass){3}$/m);
@@ -64,7 +66,7 @@ test('the program is measured with its configuration', LONG, async () => {
 });
 
 test('a shell applies a partition', LONG, async () => {
-  expect(await run('apply-faults-from-a-shell')).toMatch(/control +partition[^]*promoted[^]*control +heal/);
+  expect(await run('apply-your-own-faults')).toMatch(/control +partition[^]*promoted[^]*control +heal/);
 });
 
 test('each test of pytest has a whole topology', LONG, async () => {
@@ -74,5 +76,8 @@ test('each test of pytest has a whole topology', LONG, async () => {
 
 test('the same works in Java', LONG, async () => {
   needs('java');
-  expect((await run('with-java')).match(/the order survived/g)).toHaveLength(3);
+  const program = join(ROOT, 'test/integration/client-programs/FailoverTest.java');
+  expect(
+    (await shell(`vedette up sentinel --link-faults --exec 'java ${program}'`)).match(/the order survived/g),
+  ).toHaveLength(3);
 });

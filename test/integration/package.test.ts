@@ -305,6 +305,47 @@ const NO_CLEAN_END = /did not exit|failed to exit|open handle|torn down|close ti
  * Each runner has the scenarios of package/scenarios.cjs twice, and the page's example twice. One copy of the example has a
  * failing assertion. It stops its topology in spite of that, so the runner ends.
  */
+const HANGING_SERVER_TEST = `import { createClient } from 'redis';
+import { expect, onTestFinished, test } from 'vitest';
+import { startServer } from 'vedette';
+
+test('a command in flight is answered when the server goes on', async () => {
+  const server = await startServer();
+  onTestFinished(() => server.stop());
+  const client = await createClient(server.nodeRedis()).connect();
+  onTestFinished(() => client.destroy());
+  server.pause();
+  const answer = client.set('key', 'value');
+  server.resume();
+  expect(await answer).toBe('OK');
+});
+`;
+const CLUSTER_TEST = `const { Cluster } = require('ioredis');
+const { startCluster } = require('vedette');
+
+let cluster;
+let redis;
+
+beforeAll(async () => {
+  cluster = await startCluster();
+  redis = new Cluster(...cluster.ioredis());
+  redis.on('error', () => {});
+}, 60_000);
+afterAll(async () => {
+  redis?.disconnect();
+  await cluster?.stop();
+});
+
+test('a replica takes over', async () => {
+  await redis.set('key', '1');
+  await cluster.settled();
+  const master = await cluster.master('key');
+  await master.kill();
+  await redis.set('key', '2');
+  expect((await cluster.master('key')).name).not.toBe(master.name);
+}, 60_000);
+`;
+
 describe('the examples of docs/testing.md pass, and so do the scenarios with fake timers', () => {
   test('in node:test', async () => {
     const example = exampleOf(PAGE, 'node:test');
@@ -318,7 +359,7 @@ describe('the examples of docs/testing.md pass, and so do the scenarios with fak
   });
 
   test('in Vitest', async () => {
-    const example = exampleOf(PAGE, 'vitest');
+    const example = HANGING_SERVER_TEST;
     installed.write('vitest/example.test.mjs', example);
     // Vitest ends its workers in any case, so the test prints the server's state.
     const failing = example
@@ -333,7 +374,7 @@ describe('the examples of docs/testing.md pass, and so do the scenarios with fak
   });
 
   test('in Jest, also with jsdom and with ts-jest', async () => {
-    const example = exampleOf(PAGE, 'jest');
+    const example = CLUSTER_TEST;
     installed.write('jest/example.test.js', example);
     installed.write('jest/failing.test.js', example.replace('.not.toBe(', '.toBe('));
     installed.write(

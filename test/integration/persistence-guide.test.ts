@@ -14,8 +14,7 @@ import { missingLines, outputOf } from '../support/documented-output.js';
 const BLOCKS = [
   'docs/backups.md#restore-to-a-point-in-time',
   'docs/reference/backups.md',
-  'docs/service.md#persistence',
-  'docs/reference/persistence.md',
+  'docs/reference/guards.md',
 ]
   .flatMap(codeBlocks)
   .filter(({ language }) => language === 'sh');
@@ -188,12 +187,15 @@ test('a replica that has stopped at a command goes on in both ways', async () =>
   try {
     const client = replica.connectRedis();
     await vi.waitUntil(async () => (await client.info('replication')).includes('link_status:up'), PATIENCE);
-    for (const procedure of ['synchronize again', 'skip']) {
+    const procedures = [`REPLICAOF 127.0.0.1 ${site.port}`, 'CONFIG SET propagation-error-behavior ignore'];
+    for (const procedure of procedures) {
       await site.client.call('DEBUG', 'REPLICATE', 'NEWER', 'command');
       await vi.waitUntil(async () => (await client.info('replication')).includes('command-failed'), PATIENCE);
       await site.client.set(procedure, 'done');
       expect(await site.client.call('WAIT', 1, 50)).toBe(0);
-      await site.follow(procedure, { '6380': String(replica.port) });
+      const [command, ...args] = procedure.split(' ');
+      expect(await client.call(command, ...args)).toMatch(/^OK/);
+      await vi.waitUntil(async () => (await client.info('replication')).includes('link_status:up'), PATIENCE);
       expect(await site.client.call('WAIT', 1, PATIENCE.timeout)).toBe(1);
       expect(await client.get(procedure)).toBe('done');
     }
@@ -211,8 +213,6 @@ test('the pages have no procedure that is not run above', () => {
     'list',
     'once',
     'repair',
-    'skip',
     'switch on',
-    'synchronize again',
   ]);
 });

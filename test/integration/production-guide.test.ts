@@ -1,11 +1,11 @@
-/** The single programs of docs/service.md with conf/recommended/, as written except for addresses and directories. */
+/** Servers, sentinels, a proxy and a monitor with conf/recommended/, as written except for addresses and directories. */
 import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform, startCluster } from '../../src/index.js';
 import { MemberPool } from '../../src/apps/topologies/member-pool.js';
 import { startCommand } from '../support/commands.js';
-import { GuideProject, ROOT, shellBlocks } from '../support/documentation.js';
+import { GuideProject, ROOT } from '../support/documentation.js';
 
 const PATIENTLY = { timeout: 60_000 };
 const LIMIT = { timeout: 180_000 };
@@ -45,15 +45,9 @@ test('a client of the proxy counts on over the death of the master', LIMIT, asyn
     });
   }
   const [proxyPort, pagePort] = [await pool.freePort(), await pool.freePort()];
-  const [proxy, watch] = shellBlocks('docs/service.md#recommended-settings')[0]
-    .trim()
-    .split('\n')
-    .map((line) =>
-      line
-        .replace('--port 6378', `--port ${proxyPort}`)
-        .replace('--port 8379', `--port ${pagePort}`)
-        .replaceAll(/10\.0\.0\.(\d):26379/g, (_, n) => `127.0.0.1:${sentinelPorts[Number(n) - 1]}`),
-    );
+  const sentinels = sentinelPorts.map((port) => `--sentinel 127.0.0.1:${port}`).join(' ');
+  const proxy = `vedette proxy ${sentinels} --port ${proxyPort}`;
+  const watch = `vedette watch ${sentinels} --port ${pagePort}`;
   const env = project.environment({ VEDETTE_PASSWORD: 'secret' });
   await startCommand(proxy, env, /Ready to accept connections/);
   await startCommand(watch, env, /page +http/);

@@ -25,10 +25,6 @@ import { RealServers } from '../support/real-servers.js';
 
 const PAGE = 'docs/sentinel.md';
 const quote = quotesOf(PAGE);
-const quoteOfDurability = quotesOf(
-  'docs/reference/durability.md#durable-mode-on-manually-configured-servers',
-);
-const quoteOfMove = quotesOf('docs/service.md#with-new-servers');
 const platform = createNodePlatform();
 const project = new GuideProject();
 const TEST = { timeout: 2 * LIMIT_MS };
@@ -84,9 +80,7 @@ class Group {
     for (const sentinel of sentinels) {
       await waitFor(async () => {
         const known = await replicasAt(sentinel);
-        const peers = fieldsOf(await send(sentinel, quoteOfMove('SENTINEL MASTER mymaster')))?.get(
-          'num-other-sentinels',
-        );
+        const peers = fieldsOf(await send(sentinel, 'SENTINEL MASTER mymaster'))?.get('num-other-sentinels');
         return (
           peers === '2' &&
           replicas.every(({ address }) => known.get(address.port)?.get('master-link-status') === 'ok')
@@ -130,7 +124,7 @@ test('three sentinels with host names, further masters, and handing over', TEST,
   const first = await group.startServer('vedette', null, 'replica-announce-ip localhost');
   const second = await group.startServer('vedette', first, 'replica-announce-ip localhost');
   const never = await group.startServer('vedette', first, quote('replica-priority 0'));
-  const names = codeBlocks('docs/reference/failover.md#host-names').find(({ text }) =>
+  const names = codeBlocks('docs/reference/guards.md#host-names').find(({ text }) =>
     text.includes('resolve-hostnames'),
   )!.text;
   await group.startSentinels('vedette', first, 'localhost', [names, 'sentinel announce-ip localhost']);
@@ -139,7 +133,7 @@ test('three sentinels with host names, further masters, and handing over', TEST,
   const writer = await writeThrough(sentinels);
 
   const [start, ask] = shellBlocks(PAGE);
-  expect(start).toBe('vedette-sentinel /etc/vedette/sentinel.conf\n');
+  expect(start.trim()).toBe('vedette-sentinel /etc/vedette/sentinel.conf');
   const commands = ask.replaceAll('26379', String(sentinels[0].address.port));
   const { stdout } = await promisify(execFile)('sh', ['-ec', commands], { env: project.environment() });
   expect(stdout).toMatch(/^OK 3 usable Sentinels[^]*localhost:\d+[^]*priority/);
@@ -184,8 +178,8 @@ test('a durable group whose missing members do not come back accepts the loss', 
   await waitFor(async () => (await check()).startsWith('OK'));
   const writer = await writeThrough(group.sentinels);
   await Promise.all([master.kill(), lost.kill()]);
-  await waitFor(async () => (await check()).includes(quoteOfDurability('NOTSAFE')));
-  expect(await send(sentinel, quoteOfDurability('SENTINEL FAILOVER mymaster ACCEPT-LOSS'))).toMatch(/^OK/);
+  await waitFor(async () => (await check()).includes(quote('NOTSAFE')));
+  expect(await send(sentinel, quote('SENTINEL FAILOVER mymaster ACCEPT-LOSS'))).toMatch(/^OK/);
   await waitFor(async () => (await left.info('role', 'replication')) === 'master');
   await group.startServer('vedette', left, durable);
   await writer.progress();
@@ -211,13 +205,13 @@ test('from stock, and back', TEST, async () => {
     }
   };
   const replaceMaster = async (former: Member, engine: Engine): Promise<Member> => {
-    const next = await group.startServer(engine, former, `${quoteOfMove('replica-priority')} 1`);
+    const next = await group.startServer(engine, former, `${quote('replica-priority')} 1`);
     await group.waitUntilKnown([next]);
     await requestFailover(sentinels[0], quote('SENTINEL FAILOVER mymaster COORDINATED'));
     await waitForMaster(sentinels, next);
     await former.kill();
     for (const sentinel of sentinels) {
-      expect(await send(sentinel, quoteOfMove('SENTINEL RESET mymaster'))).toBe(1);
+      expect(await send(sentinel, 'SENTINEL RESET mymaster')).toBe(1);
       await group.waitUntilKnown([], [sentinel]);
       expect((await replicasAt(sentinel)).size).toBe(0);
     }

@@ -18,14 +18,14 @@ const BACKUPS = 'docs/backups.md';
 const LIMIT = { timeout: 300_000 };
 const PATIENTLY = { timeout: 60_000, interval: 1000 };
 const PROXY_NUMBER = 4;
-/** The name of an example, its file, and the command that runs the file. */
+/** The name of an example, or null for a program in client-programs/, its file, and the command that runs the file. */
 const PROGRAMS = [
   ['ioredis', 'first.js', 'node'],
-  ['node-redis', 'second.js', 'node'],
   ['own-proxy', 'third.js', 'node'],
   ['redis-py', 'visits.py', '/usr/bin/python3'],
-  ['redigo', 'visits.go', `GO111MODULE=off GOPATH=${DEBIAN_GO_PATH} GOCACHE=$PWD/go-cache go run`],
-  ['redis-rb', 'visits.rb', 'ruby'],
+  [null, 'visits.mjs', 'node'],
+  [null, 'visits.go', `GO111MODULE=off GOPATH=${DEBIAN_GO_PATH} GOCACHE=$PWD/go-cache go run`],
+  [null, 'visits.rb', 'ruby'],
 ] as const;
 
 let project: GuideProject;
@@ -144,7 +144,13 @@ test(
     expect(await shell(blockOf(CONNECT, 'users'))).toBe('OK\nOK\n');
     await startCommand(`env ${localized(blockOf(CONNECT, 'proxy'))}`, project.environment(), /\S/);
     await expect.poll(() => clientAt(members, PROXY_NUMBER).ping(), PATIENTLY).toBe('PONG');
-    for (const [example, file] of PROGRAMS) project.write(file, localized(blockOf(CONNECT, example)));
+    for (const [example, file] of PROGRAMS)
+      project.write(
+        file,
+        example === null
+          ? textOf(`test/integration/client-programs/${file}`)
+          : localized(blockOf(CONNECT, example)),
+      );
     const commands = [
       blockOf(CONNECT, 'url'),
       ...PROGRAMS.map(([, file, runner]) => `${runner} ${file}`),

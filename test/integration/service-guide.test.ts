@@ -1,11 +1,11 @@
-/** Servers under a supervisor: what systemd is told, and the commands of docs/service.md. */
+/** Servers under a supervisor: what systemd is told, and the commands of docs/sentinel.md. */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { codeBlocks, GuideProject, shellBlocks } from '../support/documentation.js';
+import { codeBlocks, GuideProject, shellBlocks, textOf } from '../support/documentation.js';
 import { freeMemberPort, freePort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 import { OUR_SERVER, RunningServer, STOCK_SERVER } from '../support/running-server.js';
@@ -118,8 +118,8 @@ test('a member notifies systemd when it is ready, and asks for the time of --sto
   expect([child.exitCode, messages().at(-1)]).toEqual([0, 'EXTEND_TIMEOUT_USEC=3660000000']);
 });
 
-test('docs/service.md: the health check fails unless the server answers', async () => {
-  const [check] = shellBlocks('docs/service.md#health-checks') as [string];
+test('docs/sentinel.md: the health check fails unless the server answers', async () => {
+  const [check] = shellBlocks('docs/sentinel.md#run-as-a-service') as [string];
   const run = promisify(execFile);
   const options = { cwd: project.directory, env: project.environment({ REDISCLI_AUTH: 'secret' }) };
   const server = await RunningServer.start(OUR_SERVER, '--requirepass', 'secret');
@@ -141,10 +141,9 @@ test('docs/service.md: the health check fails unless the server answers', async 
   await expect(run('sh', ['-c', command], options)).rejects.toMatchObject({ code: 1 });
 });
 
-describe('docs/service.md: no acknowledged write is lost', () => {
-  const [unit, override, image] = codeBlocks('docs/service.md')
-    .filter(({ language, text }) => language === 'text' && /^(ExecStart=|CMD )/m.test(text))
-    .map(({ text }) => text) as [string, string, string];
+describe('docs/sentinel.md: no acknowledged write is lost', () => {
+  const unit = textOf('conf/vedette-server.service');
+  const override = codeBlocks('docs/sentinel.md').find(({ name }) => name === 'override')!.text;
   let port: number;
   let writer: SteadyWriter;
 
@@ -162,7 +161,7 @@ describe('docs/service.md: no acknowledged write is lost', () => {
   }
 
   function execStartOf(text: string): string[] {
-    const line = /^ExecStart=\/usr\/bin\/(.+)$/m.exec(text)![1]!;
+    const line = /^ *ExecStart=\/usr\/bin\/(.+)$/m.exec(text)![1]!;
     return line.replace(/\/etc\/\w+\//, '').split(' ');
   }
 
@@ -188,10 +187,10 @@ describe('docs/service.md: no acknowledged write is lost', () => {
   });
 
   test('when the container restarts, and its health check passes', async () => {
-    const words = JSON.parse(/^CMD (.*)$/m.exec(image)![1]!.replace('/data', '.')) as string[];
+    const words = ['vedette-server', '--dir', '.', '--appendonly', 'yes'];
     const command = [...words, '--bind', '127.0.0.1', '--port', String(port)];
     await runInTurn(command, command);
-    const check = /^HEALTHCHECK CMD (.*)$/m.exec(image)![1]!.replace('vedette-cli', `vedette-cli -p ${port}`);
+    const check = shellBlocks('docs/sentinel.md#run-as-a-service')[0].replace('6379', String(port));
     expect((await promisify(execFile)('sh', ['-c', check], { env: project.environment() })).stdout).toMatch(
       /^\d+\n$/,
     );

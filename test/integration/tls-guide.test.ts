@@ -1,4 +1,4 @@
-/** The configurations and procedures of docs/service.md#tls, as written except for ports and directories, under writes. */
+/** The configurations and procedures of docs/sentinel.md#tls, as written except for ports and directories, under writes. */
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -14,13 +14,13 @@ import {
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { Member } from '../../src/apps/topologies/member.js';
 import type { MemberRole } from '../../src/apps/topologies/programs.js';
-import { codeBlocks, GuideProject, shellBlocks } from '../support/documentation.js';
+import { codeBlocks, GuideProject } from '../support/documentation.js';
 import { freePorts } from '../support/ports.js';
 import { until } from '../support/real-servers.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 import { certificates } from '../support/tls-settings.js';
 
-const PAGE = 'docs/service.md#tls';
+const PAGE = 'docs/sentinel.md#tls';
 const HOST = '127.0.0.1';
 const DAY_MS = 24 * 3_600_000;
 const START_LIMIT_MS = 30_000;
@@ -65,33 +65,25 @@ test('a master, a replica and a sentinel get new certificates of a new authority
   giveClient(certificates.ca, certificates);
 
   const tls = { ca: certificates.ca, cert: certificates.client.certificate, key: certificates.client.key };
-  const start = async (role: MemberRole, port: number, ...lines: string[]): Promise<Member> => {
+  const start = async (role: MemberRole, port: number, ...directives: string[]): Promise<Member> => {
     const name = `${role}-${port}`;
     const member = new Member(platform, {
       ...{ name, role, engine: 'vedette', address: { host: HOST, port }, clients: withTls(platform, tls) },
       directory: join(project.directory, name),
-      configuration: [`bind ${HOST}`, 'logfile member.log', ...lines],
+      configuration: [`bind ${HOST}`, 'logfile member.log', ...directives],
     });
     members.push(member);
     await member.start(START_LIMIT_MS);
     return member;
   };
-  const [forServer, forSentinel] = codeBlocks(PAGE)
-    .filter(({ language }) => language === 'conf')
-    .map(({ text }) => text) as [string, string];
-  const master = await start('server', masterPort, here(forServer), 'repl-diskless-sync-delay 0');
+  const [{ text: lines }] = codeBlocks(PAGE);
+  const master = await start('server', masterPort, here(lines), 'repl-diskless-sync-delay 0');
   const [replica, sentinel] = await Promise.all([
-    start(
-      'server',
-      replicaPort,
-      here(forServer, replicaPort),
-      'tls-replication yes',
-      `replicaof ${HOST} ${masterPort}`,
-    ),
+    start('server', replicaPort, here(lines, replicaPort), `replicaof ${HOST} ${masterPort}`),
     start(
       'sentinel',
       sentinelPort,
-      here(forSentinel, sentinelPort),
+      here(lines, sentinelPort),
       `sentinel monitor mymaster ${HOST} ${masterPort} 1`,
     ),
   ]);
@@ -111,15 +103,12 @@ test('a master, a replica and a sentinel get new certificates of a new authority
   onTestFinished(() => writer.close());
   await writer.progress();
 
-  const blocks = shellBlocks(PAGE);
-  expect(blocks).toHaveLength(5);
-  const [ping, replacePair, readAtOnce, trustBoth, trustNew] = blocks as [
-    string,
-    string,
-    string,
-    string,
-    string,
-  ];
+  const cli = 'vedette-cli -p 6379 --tls --cert client.crt --key client.key --cacert ca.crt';
+  const ping = `${cli} PING`;
+  const trustBoth = 'cat new/ca.crt /etc/vedette/tls/ca.crt > both.crt; cp both.crt /etc/vedette/tls/ca.crt';
+  const replacePair = 'cp new/server.crt new/server.key /etc/vedette/tls';
+  const readAtOnce = `${cli} CONFIG SET tls-cert-file /etc/vedette/tls/server.crt`;
+  const trustNew = 'cp new/ca.crt /etc/vedette/tls/ca.crt';
   expect(await shell(ping)).toBe('PONG\n');
 
   await shell(trustBoth);

@@ -1,19 +1,18 @@
-/** The procedures of docs/service.md, step by step under writes. Every process restarts, and no acknowledged write is lost. */
+/** The loop of docs/sentinel.md under writes. Every process restarts, and no acknowledged write is lost. */
 import { Cluster, Redis } from 'ioredis';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { startClusterTopology } from '../../src/apps/topologies/cluster/cluster-topology.js';
 import type { Member } from '../../src/apps/topologies/member.js';
 import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
-import { codeBlocks } from '../support/documentation.js';
-import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/documented-steps.js';
+import { STEP_LIMIT_MS, mastersLast, StepRunner, terminate } from '../support/documented-steps.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
-const BLOCKS = codeBlocks('docs/service.md#upgrade-a-running-group');
 /** Long enough that a restart on a busy machine causes no failover. */
 const TIMEOUT_MS = 20_000;
+const LONG = { timeout: 300_000 };
 const platform = createNodePlatform();
-const steps = new StepRunner(BLOCKS);
+const steps = new StepRunner('docs/sentinel.md#replace-redis-or-valkey');
 
 afterAll(() => steps.close());
 
@@ -29,23 +28,18 @@ function writeWith(client: Redis | Cluster): SteadyWriter {
   return writer;
 }
 
-test('the page has no other blocks than those that run here', () => {
-  expect(BLOCKS.map(({ name }) => name)).toEqual([
-    ...[
-      'restart',
-      'functions',
-      'sentinel restarted',
-      'replica restarted',
-      'sentinel hand-over',
-      'handed over',
-    ],
-    ...['node restarted', 'cluster hand-over', 'member restarted'],
-  ]);
+test('the sample function restarts the unit of an address', async () => {
+  const calls = 'ssh() { echo "$@"; }; restart $SEED; restart ${PROCESSES##* }';
+  expect(await steps.run('processes', {}, calls)).toBe(
+    '10.0.0.1 sudo systemctl restart redis-sentinel\n10.0.0.1 sudo systemctl restart redis-server\n',
+  );
 });
 
-test.each([false, true])('with Sentinel (durable: %s)', async (isDurable) => {
+test.each([false, true])('with Sentinel and a password (durable: %s)', LONG, async (isDurable) => {
+  const password = 'secret';
   const topology = await startSentinelTopology(platform, {
     isDurable,
+    password,
     downAfterMs: TIMEOUT_MS,
     startTimeoutMs: STEP_LIMIT_MS,
   });
@@ -53,52 +47,27 @@ test.each([false, true])('with Sentinel (durable: %s)', async (isDurable) => {
   const { sentinels, servers, firstMaster } = topology;
   const reconnectOnError = ({ message }: Error): boolean => message.startsWith('READONLY');
   const writer = writeWith(
-    new Redis({ sentinels: [...topology.sentinelAddresses], name: 'mymaster', reconnectOnError }),
+    new Redis({ sentinels: [...topology.sentinelAddresses], name: 'mymaster', password, reconnectOnError }),
   );
-  const upgrade = async (server: Member, master: Member): Promise<void> => {
-    await restart(server);
-    await steps.run('replica restarted', { SERVER: server });
-    if (isDurable) await steps.run('member restarted', { SERVER: server, MASTER: master });
-    await writer.progress();
-  };
   await writer.progress();
 
-  for (const sentinel of sentinels) {
-    await restart(sentinel);
-    await steps.run('sentinel restarted', { SENTINEL: sentinel });
-  }
-  for (const replica of servers.slice(1)) await upgrade(replica, firstMaster);
-  await steps.run('sentinel hand-over', { SENTINEL: sentinels[0]!, MASTER: firstMaster });
-  const master = await successorOf(firstMaster, servers, sentinels[0]!);
-  for (const sentinel of sentinels)
-    await steps.run('handed over', { SENTINEL: sentinel, SERVER: master, REPLICAS: 2 });
-  await upgrade(firstMaster, master);
+  await steps.loop([...sentinels, ...(await mastersLast(servers))], restart, { VEDETTE_PASSWORD: password });
 
   expect(await writer.lostWrites()).toEqual([]);
   await topology.waitReady();
-  expect(await topology.master()).toBe(master);
+  expect(await topology.master()).not.toBe(firstMaster);
 });
 
-test('a cluster', async () => {
+test('a cluster', LONG, async () => {
   const cluster = await startClusterTopology(platform, {
     nodeTimeoutMs: TIMEOUT_MS,
     startTimeoutMs: STEP_LIMIT_MS,
   });
   onTestFinished(() => cluster.close());
   const writer = writeWith(new Cluster(cluster.nodes.map(({ address }) => address)));
-  const upgrade = async (node: Member): Promise<void> => {
-    await restart(node);
-    await steps.run('node restarted', { SERVER: node });
-    await writer.progress();
-  };
   await writer.progress();
 
-  for (const master of cluster.firstMasters) {
-    const replicas = await cluster.replicasOf(master);
-    for (const replica of replicas) await upgrade(replica);
-    await steps.run('cluster hand-over', { SERVER: replicas[0]!, MASTER: master });
-    await upgrade(master);
-  }
+  await steps.loop(await mastersLast(cluster.nodes), restart);
 
   expect(await writer.lostWrites()).toEqual([]);
   await cluster.waitReady();

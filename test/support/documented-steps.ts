@@ -1,64 +1,79 @@
-/** Runs the named shell blocks of the documentation about upgrades and migrations. */
-import { execFile } from 'node:child_process';
+/** Runs the shell blocks of the guide that replace or restart all processes of a group. */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { expect, vi } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { formatAddress } from '../../src/client/address.js';
 import type { Member } from '../../src/apps/topologies/member.js';
-import { GuideProject, type CodeBlock } from './documentation.js';
+import { codeBlocks, GuideProject } from './documentation.js';
 
 export const STEP_LIMIT_MS = 60_000;
 
 export class StepRunner {
   private readonly project = new GuideProject();
-  private readonly texts: ReadonlyMap<string | null, string>;
+  private readonly blocks;
 
-  /** @param cli the program that runs in place of vedette-cli */
-  constructor(
-    blocks: readonly CodeBlock[],
-    private readonly cli = 'vedette-cli',
-  ) {
-    this.texts = new Map(blocks.map(({ name, text }) => [name, text]));
+  constructor(section: string) {
+    this.blocks = codeBlocks(section);
   }
 
-  /** Runs a block in a shell that has the block `functions`. A member stands for its address. */
-  async run(name: string, values: Readonly<Record<string, Member | number | string>>): Promise<void> {
-    const { texts, project } = this;
-    const variables = Object.entries(values).map(([variable, value]) => [
-      variable,
-      typeof value === 'object' ? formatAddress(value.address) : String(value),
-    ]);
-    expect(texts.keys()).toContain(name);
-    const functions = texts.get('functions')?.replaceAll('vedette-cli', this.cli);
-    await promisify(execFile)('sh', ['-ec', `${functions}${texts.get(name)}`], {
-      env: project.environment(Object.fromEntries(variables) as Record<string, string>),
-      timeout: STEP_LIMIT_MS,
+  /** Runs a block, and then further commands. Resolves to the output. */
+  async run(name: string, variables: Readonly<Record<string, string>>, further = ''): Promise<string> {
+    const options = { env: this.project.environment(variables), timeout: STEP_LIMIT_MS };
+    return (await promisify(execFile)('sh', ['-ec', this.textOf(name) + further], options)).stdout;
+  }
+
+  /**
+   * Runs the guide's loop over these processes, the first of which is its seed. Resolves to what the loop has waited for.
+   * @param restart stands for the shell function, and gets the process that the loop names
+   */
+  async loop(
+    processes: readonly Member[],
+    restart: (member: Member) => Promise<unknown>,
+    variables: Readonly<Record<string, string>> = {},
+  ): Promise<string> {
+    const addresses = processes.map(({ address }) => formatAddress(address));
+    const script = `restart() { echo "restart $1"; read -r _; }\n${this.textOf('loop')}`;
+    const shell = spawn('sh', ['-c', script], {
+      cwd: this.project.directory,
+      env: this.project.environment({ SEED: addresses[0], PROCESSES: addresses.join(' '), ...variables }),
     });
+    onTestFinished(() => void shell.kill('SIGKILL'));
+    const closed = once(shell, 'close');
+    let output = '';
+    shell.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
+    const limit = setTimeout(() => shell.kill('SIGKILL'), 2 * STEP_LIMIT_MS);
+    for await (const line of createInterface(shell.stdout)) {
+      output += `${line}\n`;
+      if (!line.startsWith('restart ')) continue;
+      await restart(processes[addresses.indexOf(line.split(' ')[1])]);
+      limit.refresh();
+      shell.stdin.write('\n');
+    }
+    clearTimeout(limit);
+    expect(await closed, output).toEqual([0, null]);
+    return output;
   }
 
   close(): void {
     this.project.remove();
   }
+
+  private textOf(name: string): string {
+    return this.blocks.find((block) => block.name === name)!.text;
+  }
 }
 
-/** Stops a process gracefully, by default as `systemctl stop` does. */
-export async function terminate(
-  member: Member,
-  order: () => unknown = () => process.kill(member.pid!, 'SIGTERM'),
-): Promise<void> {
+/** Stops a process gracefully, as `systemctl stop` does. */
+export async function terminate(member: Member): Promise<void> {
   const ended = new Promise((resolve) => member.once('exit', resolve));
-  await order();
+  process.kill(member.pid!, 'SIGTERM');
   expect(await ended).toEqual({ code: 0, signal: null });
 }
 
-/** The new master after a switchover. The former master is not queried, because the sentinel disconnects its clients at about this time. */
-export async function successorOf(
-  former: Member,
-  servers: readonly Member[],
-  sentinel: Member,
-): Promise<Member> {
-  const named = async (): Promise<Member | undefined> => {
-    const [, port] = (await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')) as string[];
-    return servers.find((server) => server !== former && String(server.address.port) === port);
-  };
-  return vi.waitUntil(named, { timeout: STEP_LIMIT_MS });
+/** The servers in the order of the guide. */
+export async function mastersLast(servers: readonly Member[]): Promise<Member[]> {
+  const roles = await Promise.all(servers.map((server) => server.info('role', 'replication')));
+  return ['slave', 'master'].flatMap((role) => servers.filter((_, index) => roles[index] === role));
 }

@@ -25,7 +25,7 @@ export interface CommonOptions {
    */
   readonly dir?: string;
   /**
-   * No automatic step destroys the only copy of data, as in a deployment of Vedette (docs/reference/failover.md#guards).
+   * No automatic step destroys the only copy of data, as in a deployment of Vedette (docs/reference/guards.md#guards).
    * Default: false, as in Redis. A durable topology always has the guards.
    */
   readonly guards?: boolean;
@@ -51,7 +51,7 @@ export interface ServerOptions extends CommonOptions {
 interface FailoverOptions {
   /**
    * A killed master is replaced immediately instead of after the timeout, and a cluster has fast elections
-   * (docs/reference/failover.md#a-dead-master). Default: false, as in Redis.
+   * (docs/reference/guards.md#a-dead-master). Default: false, as in Redis.
    */
   readonly fast?: boolean;
   /**

@@ -1,4 +1,4 @@
-/** Durable groups: a master acknowledges a write when enough replicas have it too. docs/reference/durability.md explains the mode. */
+/** Durable groups: a master acknowledges a write when enough replicas have it too. docs/sentinel.md#durable-mode explains the mode. */
 import type { Member } from './member.js';
 
 export const ACKNOWLEDGEMENTS = 'min-replicas-to-acknowledge';

@@ -1,6 +1,6 @@
 /**
  * The fields of INFO that a server in durable mode adds: its state, its part in the group, and how much of the group's
- * history it has. docs/reference/durability.md explains durable groups.
+ * history it has. docs/sentinel.md#durable-mode explains durable groups.
  */
 import type { DurableReplicaInfo } from '../../failover/replica-ranking.js';
 import { parseTerm } from '../../failover/durable/term.js';

@@ -20,7 +20,7 @@ const project = new GuideProject();
 afterAll(() => project.remove());
 
 function linesOf(example: string): string[] {
-  const { text } = codeBlocks('docs/sentinel.md#run-the-proxy').find(({ name }) => name === example)!;
+  const { text } = codeBlocks('docs/cluster.md#slots').find(({ name }) => name === example)!;
   return text.trim().split(/\n\s*/);
 }
 

@@ -12,12 +12,18 @@ import {
   startSentinelTopology as startMembers,
   type SentinelTopology,
 } from '../../../src/apps/topologies/sentinel-topology.js';
-import { exampleOf, GuideProject, shellBlocks } from '../../support/documentation.js';
+import { GuideProject, shellBlocks } from '../../support/documentation.js';
 import { freePort, freePorts } from '../../support/ports.js';
 import { needs } from '../../support/programs.js';
 import { RawClient } from '../../support/raw-client.js';
 
 const PAGE = 'docs/sentinel.md#run-the-proxy';
+const EMBEDDING_PROGRAM = `import { startProxy } from 'vedette';
+
+const proxy = await startProxy({ sentinels: [{ host: '127.0.0.1', port: 26379 }], name: 'mymaster' });
+console.log(proxy.port, proxy.master, proxy.counters);
+await proxy.stop();
+`;
 const PATIENTLY = { timeout: 60_000 };
 const project = new GuideProject();
 afterAll(() => project.remove());
@@ -49,7 +55,7 @@ describe('the examples of the page', () => {
     expect(await run('sh', '-c', use)).toBe('1\n');
     proxy.kill('SIGTERM');
     expect(await once(proxy, 'exit')).toEqual([0, null]);
-    const program = exampleOf(PAGE, 'start-proxy');
+    const program = EMBEDDING_PROGRAM;
     expect(await run('node', project.write('proxy.js', local(program)))).toContain('unknownOutcomes: 0');
   });
 
@@ -62,11 +68,9 @@ describe('the examples of the page', () => {
     });
     onTestFinished(() => group.stop());
     const port = await freePort();
-    const line = shellBlocks(PAGE)
-      .find((block) => block.includes('/run/secrets/sentinel'))!
-      .replace('10.0.0.1:26379', `127.0.0.1:${group.sentinels[0].port}`)
-      .replace('/run/secrets/sentinel', project.write('password', 'other\n'))
-      .replace('0.0.0.0', `127.0.0.1 --port ${port} --sentinel-user proxy`);
+    const sentinel = `--sentinel 127.0.0.1:${group.sentinels[0].port} --sentinel-user proxy`;
+    const passwordFile = `--sentinel-password-file ${project.write('password', 'other\n')}`;
+    const line = `VEDETTE_PASSWORD=secret vedette proxy ${sentinel} ${passwordFile} --port ${port}`;
     await startCommand(line);
     const replies = await new RawClient(port).pipeline('PING', 'AUTH secret', 'PING');
     expect(replies).toEqual([{ text: expect.stringMatching(/^NOAUTH/) }, 'OK', 'PONG']);

@@ -1,4 +1,4 @@
-/** Sends the commands that docs/reference/durability.md lists for a hand-over, a forced promotion and a replacement, while a client writes. */
+/** Sends the commands of durable mode for a hand-over, a forced promotion and a replacement, while a client writes. */
 import { describe, expect, it } from 'vitest';
 import type { SimulatedWorld } from '../../simulator/world/simulated-world.js';
 import { ClusterWorld, PORT } from '../../support/cluster-world.js';
@@ -6,6 +6,11 @@ import { codeBlocks } from '../../support/documentation.js';
 import { Group } from '../../support/simulated-group.js';
 
 const DURABLE = 'min-replicas-to-acknowledge 1';
+const SWITCHOVERS = [
+  ['FAILOVER', 'at a master without sentinels'],
+  ['SENTINEL FAILOVER mymaster', 'at a sentinel'],
+  ['CLUSTER FAILOVER', 'at a replica in a cluster'],
+];
 
 interface Setting {
   readonly world: SimulatedWorld;
@@ -17,7 +22,7 @@ interface Setting {
 
 /** The lines of a block: the command, and where it is sent. */
 function commandsOf(name: string): string[][] {
-  const { text } = codeBlocks('docs/reference/durability.md').find((block) => block.name === name)!;
+  const { text } = codeBlocks('docs/sentinel.md').find((block) => block.name === name)!;
   return text
     .trim()
     .split('\n')
@@ -69,8 +74,8 @@ function expectAllAfterMoreWrites(setting: Setting, acknowledged: readonly strin
   expect(setting.world.call(leaderOf(setting)!, 'EXISTS', ...keys)).toBe(keys.length);
 }
 
-describe('docs/reference/durability.md', () => {
-  it.each(commandsOf('hand-over'))('%s %s hands over without a loss', (command, place) => {
+describe('docs/sentinel.md', () => {
+  it.each(SWITCHOVERS)('%s %s hands over without a loss', (command, place) => {
     const setting = settingFor(place);
     const { world, servers, target } = setting;
     const acknowledged = write(setting);

@@ -1,4 +1,4 @@
-/** The requests to the control of a running topology: the shape of each, and its effect. docs/reference/control.md describes them. */
+/** The requests to the control of a running topology: the shape of each, and its effect. docs/reference/library.md#control describes them. */
 import * as v from 'valibot';
 import { formatAddress } from '../../../client/address.js';
 import { keyOfMaster, membersOf, partiesOf } from '../../topologies/control/member-selectors.js';

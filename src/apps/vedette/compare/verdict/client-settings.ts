@@ -1,6 +1,6 @@
 /**
  * The settings with which client libraries follow a failover. `npm run bench -- clients` measures exactly these for
- * docs/reference/clients.md, and a test compares `follows` with that table. Pure.
+ * test/bench/results/clients.md, and a test compares `follows` with that table. Pure.
  */
 import type { Library } from '../results.js';
 import type { Mode } from '../settings.js';

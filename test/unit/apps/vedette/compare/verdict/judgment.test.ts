@@ -227,7 +227,7 @@ describe('the settings of a library', () => {
   });
 
   test('are those of the measured table, with its results', () => {
-    const rows = readFileSync('docs/reference/clients.md', 'utf8').split('\n');
+    const rows = readFileSync('test/bench/results/clients.md', 'utf8').split('\n');
     for (const library of MEASURED_LIBRARIES) {
       for (const [title, setup] of Object.entries({ Sentinel: library.sentinel, Cluster: library.cluster })) {
         if (setup === undefined) continue;
