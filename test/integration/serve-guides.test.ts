@@ -21,9 +21,9 @@ const PROXY_NUMBER = 4;
 /** The name of an example, or null for a program in client-programs/, its file, and the command that runs the file. */
 const PROGRAMS = [
   ['ioredis', 'first.js', 'node'],
+  ['node-redis', 'second.js', 'node'],
   ['own-proxy', 'third.js', 'node'],
   ['redis-py', 'visits.py', '/usr/bin/python3'],
-  [null, 'visits.mjs', 'node'],
   [null, 'visits.go', `GO111MODULE=off GOPATH=${DEBIAN_GO_PATH} GOCACHE=$PWD/go-cache go run`],
   [null, 'visits.rb', 'ruby'],
 ] as const;
