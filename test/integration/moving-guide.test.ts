@@ -9,6 +9,7 @@ import { formatAddress } from '../../src/client/address.js';
 import { startClusterTopology } from '../../src/apps/topologies/cluster/cluster-topology.js';
 import { Member } from '../../src/apps/topologies/member.js';
 import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
+import { vedette, WAIT } from '../support/monitoring.js';
 import { CURRENT_ORACLES, oracleEngine } from '../support/oracles.js';
 import { STEP_LIMIT_MS, mastersLast, StepRunner, terminate } from '../support/documented-steps.js';
 import { needs } from '../support/programs.js';
@@ -61,6 +62,11 @@ test(
     const writer = new VariedWriter(() => servers);
     await writer.progress();
 
+    const [seed, master] = [sentinels[0], topology.firstMaster].map(({ address }) => formatAddress(address));
+    await expect
+      .poll(async () => (await vedette('status', seed, '--can-stop', master)).output, WAIT)
+      .toContain('Replace the sentinels first');
+
     for (const program of ['vedette', 'valkey9', 'vedette', 'redis8'] as const) {
       const ordered = await mastersLast(servers);
       const processes = program === 'vedette' ? [...sentinels, ...ordered] : [...ordered, ...sentinels];
@@ -68,7 +74,7 @@ test(
         const output = await steps.loop(
           processes,
           (old) => exchange(old.role === 'server' ? servers : sentinels, old, program),
-          { SEED: formatAddress(sentinels[0].address) },
+          { SEED: seed },
         );
         expect(output).toContain('SENTINEL FAILOVER mymaster COORDINATED');
       });

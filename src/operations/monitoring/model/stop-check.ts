@@ -90,6 +90,9 @@ function switchoverOf({ name, master, replicas, voters, electors }: Group, { gro
   }
   const at = voters.find(isVedette);
   return at === undefined
-    ? { reason: "It is a master. Replace the sentinels first, because a switchover by Redis's loses writes." }
+    ? {
+        reason:
+          "Replace the sentinels first, because it is a master, and Redis's sentinels lose writes in a switchover.",
+      }
     : { reason, switchover: { at, args: ['SENTINEL', 'FAILOVER', name, 'COORDINATED'] } };
 }

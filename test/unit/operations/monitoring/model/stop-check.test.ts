@@ -21,7 +21,7 @@ function statusOf(world: SimulatedWorld, ...flags: string[]): ReturnType<typeof 
 /** The answer in one line; null if the instance may stop. */
 async function blockerOf(world: SimulatedWorld, name: string): Promise<string | null> {
   const { status, output } = await statusOf(world, '--can-stop', addressOf(world, name));
-  expect(output).toMatch(/^(# .*\n)+(vedette-cli .*\n)?$/);
+  expect(output).toMatch(/^(# .*\n)+(\S*vedette-cli .*\n)?$/);
   expect(status).toBe(output.includes('may stop now') ? 0 : 1);
   return status === 0 ? null : output.replaceAll(/\n(# )?/g, ' ');
 }
