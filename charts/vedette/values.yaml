@@ -1,6 +1,7 @@
 # `group`: one master with replicas, behind proxies, for any client.
-# `sharded`: the same pods, but the data are divided into `shards`, so that a member uses several cores.
-# `cluster`: three pods for each shard, for Redis Cluster clients, and behind proxies for any client.
+# `sharded`: the same pods, but the data are divided into `shards`, so that a member uses several cores. Raise its `resources`.
+# `cluster`: three pods for each shard. Redis Cluster clients use the Service NAME, and any other client NAME-proxy, a name that a TLS
+# certificate then needs too.
 # The mode cannot be changed after installation.
 mode: group
 # For several instances in one parent chart: the objects get the name RELEASE-THIS. Choose it at installation, because another
@@ -12,7 +13,8 @@ members: 3
 # The proxies of a group or of a cluster.
 proxies: 2
 # An additional proxy on each node, behind the Service NAME-local. A pod reaches the one of its own node, so the failure of another
-# node breaks none of its connections. With TLS the certificate needs that name too.
+# node breaks none of its connections. With TLS the certificate needs that name too. An upgrade that replaces these pods closes each
+# connection between two commands.
 nodeProxies:
   enabled: false
   # The nodes of your applications. Empty: all nodes, also tainted ones.
@@ -31,7 +33,10 @@ externalService:
   loadBalancerSourceRanges: []
   # 0: Kubernetes chooses one.
   nodePort: 0
-# At least 1 for `sharded`, and 3 for `cluster`. A change restarts no pod.
+# At least 1 for `sharded`, and 3 for `cluster`. A change restarts no pod; a job moves the data, also at `helm rollback`. With
+# `cluster` the new member list first takes about two minutes to reach the pods. In a service mesh the job needs a native sidecar, because
+# it ends only when all its containers do. Shards are spread over zones if pods have the label topology.kubernetes.io/zone, which
+# Kubernetes adds from 1.35 on, and otherwise over nodes.
 shards: 3
 # With `sharded` and `cluster`: whether the proxies split commands whose keys are in several slots, which is not atomic.
 # null: all but MSET, which gets CROSSSLOT. true: MSET too. false: none.
@@ -61,6 +66,7 @@ storage:
   # Empty: the default class.
   className: ''
   # For a cache: an emptyDir in place of the volume. When all pods are replaced together, the group starts empty without asking.
+  # `kubectl drain` then needs --delete-emptydir-data.
   ephemeral: false
 
 password:
@@ -68,6 +74,7 @@ password:
   existingSecret: ''
   key: password
 # An ACL user with which the proxies log in, so that their pods do not get the password above (docs/clients.md). Empty: they get it.
+# Create that user first, for example in `config`.
 proxyUser:
   name: ''
   # A Secret with that user's password.
@@ -137,7 +144,8 @@ metrics:
 # Whether a node may hold so many members of a group or shard that its failure stops the writes.
 # `auto`: only if the cluster has fewer than three nodes. Drained and tainted nodes count, so a member waits for its drained node.
 # `never`: not even then. Choose it if nodes are removed before their replacements join.
-# `allowed`: whenever fewer than three nodes are schedulable.
+# `allowed`: whenever fewer than three nodes are schedulable. Argo CD needs this if members share a node and cannot move.
+# To separate members that share a node, delete one of the pods when another node is free, and its volume if that is tied to the node.
 sharedNodes: auto
 # How long a member keeps serving after its pod is deleted, while its group needs it. 0: only for a member that is starting, and 25 at most.
 stopWaitSeconds: 86400

@@ -12,8 +12,8 @@ import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import { missingLines, outputOf } from '../support/documented-output.js';
 
 const BLOCKS = [
-  'docs/backups.md#restore-to-a-point-in-time',
-  'docs/reference/backups.md',
+  'docs/backups.md#restore',
+  'docs/backups.md#other-servers',
   'docs/service.md#persistence',
   'docs/reference/persistence.md',
 ]

@@ -19,7 +19,7 @@ import { ServedMembers } from '../support/served-members.ts';
 const platform = createNodePlatform();
 const PATIENTLY = { timeout: 60_000, interval: 100 };
 const LOGIN = { username: 'shop', password: 'word' };
-const MANUAL = readFileSync(new URL('../../docs/security.md', import.meta.url), 'utf8');
+const MANUAL = readFileSync(new URL('../../docs/production.md', import.meta.url), 'utf8');
 const SAMPLE_USER = /ACL SETUSER shop .*/.exec(MANUAL)![0].replaceAll("'", '').split(' ');
 
 /** Connects through a sentinel, and returns a function that increments a counter. */

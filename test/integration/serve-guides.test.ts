@@ -75,7 +75,7 @@ function untilShown(page: string, example: string, commands = blockOf(page, exam
 test.each([
   ['docs/production.md', 'check'],
   ['docs/monitoring.md', 'status'],
-  ['docs/security.md', 'user'],
+  ['docs/production.md', 'user'],
 ])('%s shows the real output of "%s"', LIMIT, async (page, example) => {
   await untilShown(page, example);
 });
@@ -123,7 +123,7 @@ test('the group goes back to the moment before FLUSHALL', LIMIT, async () => {
     };
     expect(windows.at(-1)?.toMs).toBeGreaterThan(writtenMs);
   }, PATIENTLY);
-  await shell(blockOf(BACKUPS, 'single'));
+  await shell('vedette backup a.example --to /backup');
   expect(await shell(blockOf(BACKUPS, 'verify'))).toContain('Verified');
 
   await client.flushall();

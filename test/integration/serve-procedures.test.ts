@@ -19,7 +19,7 @@ import type { ServedMembers } from '../support/served-members.ts';
 import { missingLines, outputOf } from '../support/documented-output.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
-const PAGES = ['docs/troubleshooting.md', 'docs/moving.md', 'docs/reference/member.md', 'docs/sharding.md'];
+const PAGES = ['docs/troubleshooting.md', 'docs/moving.md', 'docs/reference/member.md', 'docs/operating.md'];
 const PATIENTLY = { timeout: 90_000, interval: 100 };
 const LIMIT = { timeout: 600_000 };
 const DAY_MS = 86_400_000;

@@ -4,10 +4,8 @@ import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { codeBlocks } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.ts';
-import { missingLines, outputOf } from '../support/documented-output.js';
 
 const SERVER = join(import.meta.dirname, '../../bin/vedette-server');
 const PATIENTLY = { timeout: 120_000, interval: 500 };
@@ -84,13 +82,12 @@ describe.skipIf(process.platform !== 'linux')('vedette serve', { timeout: 600_00
       filter: (path) => !path.includes('.tmp-'),
     });
     members.start(4, [4]);
-    const { text } = codeBlocks('docs/backups.md').find(({ name }) => name === 'separate')!;
-    const command = text.trim().replace('x.example', members.nameOf(4));
+    const command = `vedette group separate ${members.nameOf(4)}`;
     await expect
       .poll(() => members.run('status', members.nameOf(4)), PATIENTLY)
       .toEqual({ status: 2, output: expect.stringContaining(command) });
     const { status, output } = await members.run(...command.split(' ').slice(1));
-    expect([status, missingLines(outputOf('docs/backups.md', 'separate'), output)]).toEqual([0, []]);
+    expect([status, output]).toEqual([0, expect.stringContaining('is a separate group now.')]);
     await members.untilReady(4);
     expect(await call(members.hostOf(4), members.port, 'GETDEL', 'key')).toBe('original');
     expect(await call(members.hostOf(1), members.port, 'GET', 'key')).toBe('original');

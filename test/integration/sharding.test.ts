@@ -1,4 +1,4 @@
-/** The commands of docs/sharding.md with real members, under the writes of clients without retries. */
+/** The commands of docs/operating.md#shards with real members, under the writes of clients without retries. */
 // Runs alone, because its servers would starve those of other files.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -8,13 +8,18 @@ import { freeMemberPort } from '../support/ports.js';
 import type { ServedMembers } from '../support/served-members.ts';
 import { missingLines, outputOf } from '../support/documented-output.js';
 
-const PAGE = 'docs/sharding.md';
+const PAGE = 'docs/operating.md#shards';
 const LIMIT = { timeout: 600_000 };
 const PATIENTLY = { timeout: 90_000, interval: 100 };
 const HOSTS = ['a.example', 'b.example', 'c.example'];
 const KEYS = Array.from({ length: 2000 }, (_, index) => `key:${index}`);
 /** One in each quarter of the slots. */
 const TAGS = ['{b}', '{c}', '{d}', '{a}'];
+const STATUS = `HEALTHY: The cluster is available, and can tolerate the loss of any one member.
+MEMBER ROLE STATE SLOTS LAG VERSION
+a.example/shard-1 master up 8192 vedette 0.8.0
+b.example/shard-2 master up 8192 vedette 0.8.0
+${'c.example/shard-1 replica up 8192 0 B vedette 0.8.0\n'.repeat(4)}`;
 
 function wordsOf(example: string): string[] {
   return codeBlocks(PAGE)
@@ -52,7 +57,8 @@ test(
     await Promise.race([following, expect.poll(() => client.dbsize(), PATIENTLY).toBe(KEYS.length)]);
     await Promise.all([following, run(members, 'migrate', 'cutover', ...sides)]);
     await source.stop(4);
-    await expectShown('status');
+    const status = await run(members, 'status', HOSTS[0]);
+    expect(missingLines(STATUS, status), status).toEqual([]);
 
     const resharding = (async () => {
       await expectShown('reshard');

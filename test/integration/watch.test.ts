@@ -1,4 +1,4 @@
-/** `vedette watch` and `vedette up --watch`: the commands of docs/reference/monitoring.md, health, metrics, access, and the page. */
+/** `vedette watch` and `vedette up --watch`: the commands of docs/monitoring.md, health, metrics, access, and the page. */
 import { execFile, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
@@ -27,7 +27,7 @@ test('health checks and metrics follow a failover, and strangers are refused', a
   const topology = stopped(await startSentinelTopology({ replicas: 1 }));
   const [master, replica] = topology.servers.map(addressOf);
   const port = String(await freePort());
-  const shown = shellBlocks('docs/reference/monitoring.md')[0].replaceAll(
+  const shown = shellBlocks('docs/monitoring.md#sentinels-and-clusters')[0].replaceAll(
     '127.0.0.1:26379',
     addressOf(topology.sentinels[0]),
   );

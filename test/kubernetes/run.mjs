@@ -11,7 +11,8 @@
  * The client is a plain one without retries. The run fails at a lost write, an error, a command that ran twice, and a needless
  * disconnection. A cluster of the first chart has no proxy: it gets a cluster client, and fails only at a lost write.
  * The logs of an event that fails are kept in a temporary folder. With `--logs`, those of every event are kept in that folder.
- * Pauses are only reported, because they depend on the machine.
+ * Pauses are only reported, because they depend on the machine. The `cluster` modes run up to twelve members, whose rollouts can exceed
+ * the proxy's `--max-wait` on two slow cores.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';

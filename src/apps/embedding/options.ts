@@ -56,7 +56,7 @@ interface FailoverOptions {
   readonly fast?: boolean;
   /**
    * No failover loses an acknowledged write, and no read returns stale data: the master replies only when enough replicas have the writes
-   * that the reply depends on (docs/reference/durability.md). Default: false, as in Redis.
+   * that the reply depends on (docs/guarantees.md). Default: false, as in Redis.
    */
   readonly durable?: boolean;
 }

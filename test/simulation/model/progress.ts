@@ -1,4 +1,4 @@
-/** When a group must serve, by the table in docs/reference/durability.md, and whether it can. */
+/** When a group must serve, by the table in docs/guarantees.md, and whether it can. */
 import type { Group } from './group.js';
 import {
   bit,

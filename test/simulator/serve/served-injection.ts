@@ -220,7 +220,7 @@ export class ServedInjection extends Injection {
     return () => (hasFiles() ? killAnd(() => writeFiles(world, name, texts))?.() : undefined);
   }
 
-  /** A server cannot notice that another process has cut off only its unsynced writes (docs/reference/durability.md). */
+  /** A server cannot notice that another process has cut off only its unsynced writes (docs/guarantees.md). */
   private cutsSyncedWrite(machine: WatchedMachine, harm: 'cut' | 'emptied'): boolean {
     const texts = [...readFiles(this.world, machine.name, CORRUPTIBLE_FILES.log).values()];
     const removed = texts.map((text) => text.slice(harm === 'cut' ? text.length / 2 : 0)).join('');

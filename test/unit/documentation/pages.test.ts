@@ -117,8 +117,8 @@ describe('links', () => {
 
   test('that lead nowhere are found', () => {
     const text =
-      '# A `b`, c\n# A `b`, c\n[1](#a-b-c-1) [2](#a-b-c-2) [`3`](security.md#switch-tls-on) [4](security.md#none) [![5](none.png)](clients.md)';
-    expect(brokenLinks('docs/clients.md', text)).toEqual(['#a-b-c-2', 'security.md#none', 'none.png']);
+      '# A `b`, c\n# A `b`, c\n[1](#a-b-c-1) [2](#a-b-c-2) [`3`](production.md#tls) [4](production.md#none) [![5](none.png)](clients.md)';
+    expect(brokenLinks('docs/clients.md', text)).toEqual(['#a-b-c-2', 'production.md#none', 'none.png']);
   });
 
   test.each([

@@ -1,6 +1,6 @@
 /**
  * The model of a topology. `vedette status`, the dashboard, the metrics, the health checks and the table of `vedette up` all show it. It is
- * plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
+ * plain data without passwords, and it is the JSON of `vedette status --json`.
  */
 import { counted } from '../../../base/text/format.js';
 import { slotCountIn } from '../../../client/cluster-nodes.js';

@@ -1,5 +1,5 @@
 /**
- * `documented-recovery`: when the faults have ended, the steps of docs/troubleshooting.md, docs/operating.md and docs/sharding.md make
+ * `documented-recovery`: when the faults have ended, the steps of docs/troubleshooting.md and docs/operating.md make
  * `vedette status` say HEALTHY, finish the change of the layout, and let the sidecar proxy serve every slot.
  */
 import { BACKUP_LOCATION } from '../../commands/command-line.js';

@@ -1,4 +1,4 @@
-/** What `vedette status` prints in each state of the table of failures (docs/reference/durability.md). */
+/** What `vedette status` prints in each state of the table of failures (docs/guarantees.md). */
 import { expect, test } from 'vitest';
 import { joinedSentences } from '../../../../src/base/text/format.js';
 import { parseMemberName } from '../../../../src/member/model/member-list.js';

@@ -1,5 +1,5 @@
 /**
- * The table of docs/reference/durability.md for servers that elect by themselves, in virtual time. `a` is the first master, and `w` a
+ * The table of docs/guarantees.md for servers that elect by themselves, in virtual time. `a` is the first master, and `w` a
  * witness. test/simulation/serve.test.ts shows that members do not stand in the way, and what they advise.
  */
 import { describe, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** Logs that lose writes, and the limits of the guarantee in docs/reference/durability.md. The time is virtual. */
+/** Logs that lose writes, and the limits of the guarantee in docs/guarantees.md. The time is virtual. */
 import { expect, test } from 'vitest';
 import { CheckedGroup } from '../../../support/checked-group.js';
 import { DEAD_WRITE } from '../../../support/diverged-group.js';
