@@ -53,8 +53,8 @@ async function photograph(master: number, survivor: string): Promise<void> {
     await members.stop(master, 'SIGKILL');
     await page.locator('details.replaced').waitFor();
     await sleep(AFTER_MS);
-    const { y, height } = (await page.getByRole('region', { name: 'Latency', exact: true }).boundingBox())!;
-    const clip = { x: 0, y: 0, width: 1400, height: y + height + 6 };
+    const { y, height } = (await page.locator('details.replaced').boundingBox())!;
+    const clip = { x: 0, y: 0, width: 1400, height: y + height + 14 };
     await page.screenshot({ path: join(root, 'docs/images/page.png'), fullPage: true, clip });
   } finally {
     end.abort();
