@@ -2,6 +2,7 @@
 // Runs alone, because its servers would starve those of other files.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { startCommand } from '../support/commands.js';
 import { clientAt, formed, newMembers, THREE, whileCounting } from '../support/counting-client.js';
 import { codeBlocks } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
@@ -52,10 +53,10 @@ test(
     };
     await former.mset(KEYS.flatMap((key) => [key, key]));
     await former.acl('SETUSER', 'app', 'on', '>app-secret', '~*', '+@all');
-    const sides = ['--from', `redis://:secret@${source.nameOf(4)}`, '--to', HOSTS[0]];
-    const following = run(members, 'migrate', 'follow', ...sides);
-    await Promise.race([following, expect.poll(() => client.dbsize(), PATIENTLY).toBe(KEYS.length)]);
-    await Promise.all([following, run(members, 'migrate', 'cutover', ...sides)]);
+    const sides = ['--from', `redis://:secret@${source.nameOf(4)}`, '--to', members.nameOf(1)];
+    const environment = { ...process.env, ...members.environment };
+    await startCommand(`${members.program} migrate follow ${sides.join(' ')}`, environment, /Following/);
+    await run(members, 'migrate', 'cutover', ...sides);
     await source.stop(4);
     const status = await run(members, 'status', HOSTS[0]);
     expect(missingLines(STATUS, status), status).toEqual([]);
