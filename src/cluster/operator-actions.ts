@@ -8,13 +8,13 @@ import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { Server } from '../engine/server/server.js';
 import type { Bus } from './bus/bus.js';
 import type { FailoverCandidate } from './elections/failover-candidate.js';
-import type { ClusterActions, LinkReport, ManualFailoverKind, MessageCounts } from './cluster-actions.js';
+import type { ClusterActions, LinkReport, MessageCounts } from './cluster-actions.js';
 import type { ElectionAttempt } from './elections/election-attempt.js';
 import { describeNode } from './events/failover-event-publisher.js';
 import type { FailureDetector } from './failure-detection/failure-detector.js';
 import type { ForgottenNodes } from './membership/forgotten-nodes.js';
 import type { SlotMoveCommitWaiter } from './slots/slot-move-commit-waiter.js';
-import type { ManualFailover } from './elections/manual-failover.js';
+import type { ManualFailover, ManualFailoverKind } from './elections/manual-failover.js';
 import type { Membership } from './membership/membership.js';
 import type { BusMessageSender } from './messaging/bus-message-sender.js';
 import type { SlotMoveRecords } from './slots/slot-move-records.js';
@@ -34,7 +34,7 @@ import type { CommittedSlots } from './shard-elections/committed-slots.js';
 import type { SlotClaimConflicts } from './shard-elections/slot-claim-conflicts.js';
 
 export interface OperatorActionsDependencies {
-  readonly server: Server;
+  readonly server: Pick<Server, 'keyspace' | 'slotDeletion'>;
   readonly history: FailoverHistory;
   readonly context: NodeContext;
   readonly bus: Bus;

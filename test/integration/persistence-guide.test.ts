@@ -11,11 +11,7 @@ import { freePort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
 import { missingLines, outputOf } from '../support/documented-output.js';
 
-const BLOCKS = [
-  'docs/backups.md#restore-to-a-point-in-time',
-  'docs/reference/backups.md',
-  'docs/reference/guards.md',
-]
+const BLOCKS = ['docs/backups.md#restore', 'docs/backups.md#other-servers', 'docs/reference/guards.md']
   .flatMap(codeBlocks)
   .filter(({ language }) => language === 'sh');
 const blockOf = (name: string): string => BLOCKS.find((block) => block.name === name)!.text;

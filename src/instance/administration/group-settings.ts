@@ -38,7 +38,7 @@ export class GroupSettings {
   revision = 0;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'acl' | 'config' | 'log'>,
     lines: OtherLines,
   ) {
     const names = lines.users.flatMap(({ includedFrom, args }) => (includedFrom === null ? [] : [args[1]]));
@@ -84,12 +84,6 @@ export class GroupSettings {
     this.revision += inOrder.length;
     for (const { subject, before, after } of inOrder)
       if (after !== undefined || before?.words !== null) this.apply(subject, after?.words ?? null);
-  }
-
-  problemOf([subject, words]: Assignment): string | null {
-    const { kind, name } = parseSubject(subject);
-    if (kind === 'user') return this.server.acl.problemOfRules(name, words);
-    return this.server.config.problemOfValue(name, words[0] ?? '');
   }
 
   /** Redis lets the clients of a disabled user continue, but in a group the next failover would disconnect them anyway. */

@@ -23,6 +23,7 @@ import {
   type Changes,
   type LedgerPosition,
 } from './config-changes.js';
+import { MIB } from '../../base/platform/units.js';
 
 export const MEMBER_COMMAND = 'member';
 export const SERVER_IDLE = 1;
@@ -55,8 +56,6 @@ export interface Instruction {
   readonly turn?: { readonly batch: number; readonly refusal: string | null };
   /** The group has stored the changes of this batch, or else their commands get this error. */
   readonly outcome?: { readonly batch: number; readonly problem: string | null };
-  /** Assignments to validate without applying them. */
-  readonly trial?: readonly Assignment[];
   /** Sent after a rotation of the secret. Replicas at other addresses than these have to log in again. */
   readonly keptReplicas?: readonly string[];
 }
@@ -80,8 +79,6 @@ export interface ServerStatus {
   readonly files?: readonly Assignment[];
   /** The users and directives whose lines in `--config` would stop the group. */
   readonly harmful: readonly string[];
-  /** For each assignment in the instruction's `trial`: its error, or null. */
-  readonly problems?: readonly (string | null)[];
 }
 
 /** Notifies a server that other servers were running a slow command `ageMs` ago. */
@@ -118,7 +115,6 @@ export const instructionShape: Shape<Instruction> = v.object({
   isCutOff: v.optional(v.boolean()),
   turn: v.optional(v.object({ batch: count, refusal: v.nullable(text) })),
   outcome: v.optional(v.object({ batch: count, problem: v.nullable(text) })),
-  trial: v.optional(assignments),
   keptReplicas: v.optional(v.array(text)),
 });
 
@@ -133,7 +129,6 @@ export const statusShape: Shape<ServerStatus> = v.object({
   batch: v.nullable(v.object({ number: count, assignments })),
   files: v.optional(assignments),
   harmful: v.array(text),
-  problems: v.optional(v.array(v.nullable(text))),
 });
 
 export const busyNoticeShape: Shape<BusyNotice> = v.object({ peers: v.array(text), ageMs: count });
@@ -159,3 +154,9 @@ export const clockCorrectionShape = v.object({
 });
 
 export type ClockCorrection = v.InferOutput<typeof clockCorrectionShape>;
+
+/** An auxiliary field of a snapshot: the id of the member whose server has saved this snapshot as its own file. */
+export const BY_MEMBER_FIELD = 'saved-by-member';
+
+/** A member's own process, with its proxy, is in the same container as its server. */
+export const MEMBER_PROCESS_BYTES = 90 * MIB;
