@@ -142,7 +142,8 @@ test(
   async () => {
     needs('redis-py', 'redigo', 'redis-rb');
     expect(await shell(blockOf(CONNECT, 'users'))).toBe('OK\nOK\n');
-    await startCommand(`env ${localized(blockOf(CONNECT, 'proxy'))}`, project.environment(), /\S/);
+    const environment = project.environment({ VEDETTE_DIR: project.directory });
+    await startCommand(`env ${localized(blockOf(CONNECT, 'proxy'))}`, environment, /\S/);
     await expect.poll(() => clientAt(members, PROXY_NUMBER).ping(), PATIENTLY).toBe('PONG');
     for (const [example, file] of PROGRAMS)
       project.write(
