@@ -177,11 +177,7 @@ export async function accessToMembers(
 }
 
 function cliArgs(platform: Platform, flags: TlsFlags): string[] {
-  return [...typedArgs(platform, 'vedette-cli'), ...tlsOptions(flags, 'key')];
-}
-
-function typedArgs(platform: Platform, program: string): string[] {
-  return invocationOf(platform, program).split(/(?<=^npx) /);
+  return [invocationOf(platform, 'vedette-cli'), ...tlsOptions(flags, 'key')];
 }
 
 /**
@@ -201,7 +197,7 @@ function loginArgs(flags: LoginFlags): LoginArgs {
 
 /** The arguments before and after an admin command of `vedette`, so that the operator can paste it. */
 export function adminCommandArgs(platform: Platform, flags: LoginFlags & TlsFlags): AdminCommandArgs {
-  return { program: typedArgs(platform, 'vedette'), options: adminCommandOptions(flags) };
+  return { program: [invocationOf(platform, 'vedette')], options: adminCommandOptions(flags) };
 }
 
 function adminCommandOptions(flags: LoginFlags & TlsFlags): string[] {

@@ -1,7 +1,6 @@
 /** The parts of the shell scripts that `vedette status` prints. */
 import type { CliPrefixes } from '../../../operations/monitoring/hardening/hardening-script.js';
 import { line } from '../../../operations/monitoring/model/advice/step.js';
-import { executablePath } from '../../topologies/programs.js';
 import type { OutputPrinter } from '../output-printer.js';
 import type { Access, TargetFlags } from '../target-flags.js';
 import { COLUMNS, wrapText } from '../text-layout.js';
@@ -11,14 +10,8 @@ export function printComment(screen: OutputPrinter, text: string): void {
   for (const part of wrapText(text, COLUMNS - 2)) screen.line(screen.colors.dim(`# ${part}`));
 }
 
-/** A script may run outside the project, where npx would download whichever package has the name vedette-cli. */
-export function withoutNpx(cli: readonly string[]): readonly string[] {
-  return cli[0] === 'npx' ? [executablePath('vedette-cli'), ...cli.slice(2)] : cli;
-}
-
 /** vedette-cli reads the same variables as this command, so only the passwords on the command line are lost. With `-e` errors reach the shell. */
-export function prefixesOf({ cli: typed, target }: Access, flags: TargetFlags): CliPrefixes {
-  const cli = withoutNpx(typed);
+export function prefixesOf({ cli, target }: Access, flags: TargetFlags): CliPrefixes {
   const optionsOf = (values: Record<string, string | undefined>): string[] =>
     Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
   const server = [...cli, '-e', ...optionsOf({ user: flags.user, 'password-file': flags.passwordFile })];

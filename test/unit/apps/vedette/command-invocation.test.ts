@@ -22,9 +22,9 @@ afterAll(() => rmSync(directory, { recursive: true }));
 test.each([
   ['a command on the path is typed by its name', { PATH: `/nonexistent:${directory}` }, 'vedette-cli'],
   [
-    'a command that npm has added to the path is typed with npx',
+    'a command that npm has added to the path is typed by its path',
     { PATH: directory, npm_command: 'exec' },
-    'npx vedette-cli',
+    join(directory, 'vedette-cli'),
   ],
   ['a folder that cannot be read is skipped', { PATH: `${unreadable}:${directory}` }, 'vedette-cli'],
   ['a file in place of a folder is skipped', { PATH: `${process.execPath}:${directory}` }, 'vedette-cli'],
