@@ -5,6 +5,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { hasReached } from '../../../member/model/reconcile-scheduler.js';
 import { BackupError } from '../../../operations/backup/errors.js';
+import { readRestorable } from '../../../operations/backup/format/catalog.js';
+import { latestRestorePoint } from '../../../operations/backup/format/restore-point-timeline.js';
 import type {
   FollowerEvent,
   FollowerProgress,
@@ -34,11 +36,13 @@ const FIRST_RESTART_DELAY_MS = 2000;
 const MAX_RESTART_DELAY_MS = 60_000;
 /** The time for the backup process to store its last segment before the servers stop. */
 const STOP_LIMIT_MS = 5000;
+/** A member that starts normally is ready, or has heard of the restore point, within this time. */
+const UNINFORMED_MS = 2000;
 const BUFFER_MB = 32;
 
 export class MemberBackup {
   private readonly log: Logger;
-  private readonly conditions: StatusConditionTimer<'start' | 'relieve'>;
+  private readonly conditions: StatusConditionTimer<'start' | 'relieve' | 'uninformed'>;
   private readonly earlierBackups: ExistingBackupCheck;
   private readonly sharing: SharedDirectoryCheck | null;
   private report: BackupReport;
@@ -48,6 +52,7 @@ export class MemberBackup {
   /** The current problem of the running follower, and when this member last had any. */
   private followerProblem: string | null = null;
   private problemAtMs = 0;
+  private hasReadArchive = false;
   private givenPassword = '';
   private restartAtMs = -Infinity;
   private restartDelayMs = FIRST_RESTART_DELAY_MS;
@@ -57,7 +62,7 @@ export class MemberBackup {
     private readonly machine: LocalMachine,
     private readonly flags: ServeFlags,
     private readonly member: Member,
-    location: BackupLocation,
+    private readonly location: BackupLocation,
   ) {
     this.log = machine.logOf('backup');
     this.conditions = new StatusConditionTimer(member.schedule);
@@ -130,6 +135,8 @@ export class MemberBackup {
     this.givenPassword = password;
     const others = member.otherReports;
     for (const { backup } of others) if (backup?.place === this.report.place) this.recordNewest(backup);
+    const isUninformed = !member.isReady && !this.hasReadArchive && this.report.newestMs === null;
+    if (conditions.hasHeld('uninformed', isUninformed, UNINFORMED_MS)) void this.readArchive();
     const duty = backupAssignment(member.report, others);
     const afterMs = 'afterMs' in duty ? duty.afterMs : 0;
     const dues = (['start', 'relieve'] as const).map((kind) =>
@@ -139,6 +146,19 @@ export class MemberBackup {
       this.endProcess();
     } else if (dues.includes(true) && member.isReady && hasReached(member.schedule, this.restartAtMs)) {
       this.startProcess();
+    }
+  }
+
+  /** No follower runs during an outage of the group, when operators need the latest restore point most. */
+  private async readArchive(): Promise<void> {
+    this.hasReadArchive = true;
+    const checkedMs = this.machine.platform.clock.nowMs();
+    try {
+      this.recordNewest({ newestMs: latestRestorePoint(await readRestorable(this.location)), checkedMs });
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      // A new location has no archive yet.
+      if (error.code !== 'MISSING') this.log.warning(bytesFromText(error.message));
     }
   }
 

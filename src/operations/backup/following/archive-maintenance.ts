@@ -1,6 +1,6 @@
 /** Deletes the objects of an archive that have expired, and writes its indexes. Any step may be interrupted and repeated. */
 import { hasCode } from '../errors.js';
-import type { Catalog } from '../format/catalog.js';
+import { MAX_CONCURRENT_READS, snapshotProblem, type Catalog } from '../format/catalog.js';
 import { encodeDocument } from '../format/documents.js';
 import { holdsIn } from '../format/retention-holds.js';
 import {
@@ -13,7 +13,7 @@ import {
   snapshotName,
   SNAPSHOTS,
 } from '../format/object-names.js';
-import { hasAllFiles, systemOf } from '../format/snapshots.js';
+import { systemOf } from '../format/snapshots.js';
 import { joinSummaries } from '../format/segment-summaries.js';
 import type { Manifest, Summary } from '../format/types.js';
 import { inParallel } from '../../../base/platform/concurrent-map.js';
@@ -91,8 +91,14 @@ export async function deleteExpired(
   const removeAll = (names: readonly string[]) => inParallel(names, MAX_CONCURRENT_REMOVALS, remove);
   const names = await location.list(SNAPSHOTS);
   const present = new Set(names);
-  // A snapshot whose file is lost must not replace an older one.
-  const intact = found.manifests.filter((manifest) => hasAllFiles(manifest, present));
+  // A snapshot whose file is lost or truncated must not replace an older one. A failed read is no evidence of that.
+  const problems = await inParallel(found.manifests, MAX_CONCURRENT_READS, (manifest) =>
+    snapshotProblem(location, manifest),
+  );
+  const intact = found.manifests.filter(
+    ({ id }, at) =>
+      present.has(manifestName(id)) && (problems[at] === null || problems[at].error.code === 'PLACE'),
+  );
   const expired = expiredOf({ ...found, manifests: intact }, retention);
   const gone = new Set<Manifest | Summary>();
   const holds = holdsIn(names, retention.nowMs);

@@ -8,14 +8,24 @@ import { delay } from '../../../base/platform/delay.js';
 import { isBucket } from '../backup-location.js';
 import { BackupError } from '../errors.js';
 import { archiveClock } from '../format/archive-clock.js';
-import { openArchive, readArchive, readCatalog, type Catalog } from '../format/catalog.js';
+import {
+  openArchive,
+  readArchive,
+  readCatalog,
+  readListed,
+  readRestorable,
+  withIntactSnapshots,
+  type Catalog,
+  type Problem,
+} from '../format/catalog.js';
 import { ReplicationHistoryTree } from '../format/replication-history-tree.js';
-import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS, SNAPSHOTS } from '../format/object-names.js';
+import { ARCHIVE_NAME, idIn, idOf, manifestName, segmentName, SEGMENTS } from '../format/object-names.js';
 import { identityOfSpan } from '../format/backup-dataset-identity.js';
 import { readSegment } from '../format/replication-stream-segments.js';
-import { hasAllFiles, systemOf } from '../format/snapshots.js';
+import { readManifest, systemOf } from '../format/snapshots.js';
 import { summaryOf } from '../format/segment-summaries.js';
-import { timelineOf } from '../format/restore-point-timeline.js';
+import { latestRestorePoint } from '../format/restore-point-timeline.js';
+import type { Manifest } from '../format/types.js';
 import {
   claimLocation,
   foreignLocationError,
@@ -47,6 +57,8 @@ const TAKE_OVER_AFTER_MS = 6000;
  */
 const FOREIGN_POLL_COUNT = 3;
 const MAINTENANCE_INTERVAL_MS = 10 * 60_000;
+/** Between two runs of the maintenance a directory is read this often, to find lost segments. A bucket would charge for each of them. */
+const DIRECTORY_READ_INTERVAL_MS = 60_000;
 const FIRST_MAINTENANCE_MS = 30_000;
 
 type StopReason = 'aborted' | 'older-writer' | 'archive-lost' | 'other-dataset';
@@ -73,14 +85,14 @@ export class ContinuousBackup {
       const catalog = await this.attempt('catalog', () => this.openCatalog());
       const claim =
         catalog && (await this.attempt('claim', () => claimLocation(this.context, catalog, true, signal)));
-      const intact = claim && (await this.attempt('catalog', () => this.withoutLostSnapshots(catalog)));
+      const intact = claim && (await this.attempt('catalog', () => withIntactSnapshots(location, catalog)));
       if (catalog === null || claim === null || intact === null) {
         await delay(machine.timers, POLL_INTERVAL_MS, signal);
         continue;
       }
       if (claim.warning !== null) notes.warn(claim.warning);
-      if (catalog.problems.length > 0) notes.warn(`${catalog.problems[0].error.message} (left out)`);
-      notes.newestMs = timelineOf(intact).windows.at(-1)?.toMs ?? null;
+      if (intact.problems.length > 0) notes.warn(`${intact.problems[0].error.message} (left out)`);
+      notes.newestMs = latestRestorePoint(intact);
       notes.checkedMs = machine.clock.nowMs();
       if (signal.aborted) break;
       const startedAtMs = machine.clock.monotonicMs();
@@ -112,12 +124,6 @@ export class ContinuousBackup {
     return catalog;
   }
 
-  /** A snapshot whose file is lost restores nothing, so it must not be the base of new restore points. */
-  private async withoutLostSnapshots(catalog: Catalog): Promise<Catalog> {
-    const present = new Set(await this.context.location.list(SNAPSHOTS));
-    return { ...catalog, manifests: catalog.manifests.filter((manifest) => hasAllFiles(manifest, present)) };
-  }
-
   private async record(
     catalog: Catalog,
     claim: Claim,
@@ -133,7 +139,7 @@ export class ContinuousBackup {
     const tasks = [
       recorder.run(ending.signal),
       this.untilReasonToStop(recorder.writer, ending.signal),
-      this.untilBaseIsLost(recorder, ending.signal),
+      this.untilBaseIsLost(recorder, catalog, ending.signal),
       this.runMaintenance(recorder, claim.system, ending.signal),
     ] as const;
     await Promise.allSettled(tasks.map((task) => task.finally(end)));
@@ -157,26 +163,43 @@ export class ContinuousBackup {
     return 'aborted';
   }
 
-  /** Resolves to true when a snapshot has disappeared that the new segments depend on, and to false when the signal is aborted. */
-  private async untilBaseIsLost(recorder: ShardArchiver, signal: AbortSignal): Promise<boolean> {
+  /** Resolves to true when a snapshot that the new segments depend on is lost or corrupt, and to false when the signal is aborted. */
+  private async untilBaseIsLost(
+    recorder: ShardArchiver,
+    catalog: Catalog,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const { machine, location, notes } = this.context;
     const intervalMs = isBucket(location.description) ? SLOW_POLL_INTERVAL_MS : DIRECTORY_CHECK_INTERVAL_MS;
     for (;;) {
       await delay(machine.timers, intervalMs, signal);
       if (signal.aborted) return false;
-      const { bases } = recorder;
-      const present = await this.attempt('bases', async () => new Set(await location.list(SNAPSHOTS)));
-      // Retention may have deleted a base that a newer snapshot has replaced during the listing.
-      const lost = recorder.bases.find(
-        (base) => present !== null && bases.includes(base) && !hasAllFiles(base, present),
-      );
-      if (lost === undefined) continue;
-      notes.problem(
-        'snapshot',
-        `The snapshot ${lost.id} in ${location.description} was deleted, so a new one is taken.`,
-      );
-      return true;
+      for (const base of recorder.bases) {
+        const loss = await this.attempt('bases', () => this.lossOf(base, catalog));
+        // Retention may have deleted a base that a newer snapshot has replaced during the check.
+        if (loss === null || !recorder.bases.some(({ id }) => id === base.id)) continue;
+        notes.problem(
+          'snapshot',
+          `The snapshot ${base.id} in ${location.description} ${loss}, so a new one is taken.`,
+        );
+        return true;
+      }
     }
+  }
+
+  /** Reads one snapshot as a restore does. Null if it is intact. */
+  private async lossOf({ id }: Manifest, catalog: Catalog): Promise<string | null> {
+    const { location } = this.context;
+    const problems: Problem[] = [];
+    const read = (name: string): Promise<Manifest> => readManifest(location, catalog.archive, name);
+    const manifest = await readListed(location, manifestName(id), read, problems);
+    const manifests = manifest === null ? [] : [manifest];
+    const found = await withIntactSnapshots(location, { ...catalog, manifests, problems });
+    if (found.manifests.length > 0) return null;
+    const error = found.problems.at(0)?.error;
+    return error === undefined || error.code === 'MISSING'
+      ? 'was deleted'
+      : `cannot be restored (${error.message.replace(/\.$/, '')})`;
   }
 
   /** Whether the archive is gone. Segments could still be stored, but no restore could use them. */
@@ -290,9 +313,11 @@ export class ContinuousBackup {
     await this.attempt('upkeep', () => removeUnfinished(location, machine.clock.nowMs()));
     notes.clear('upkeep');
     await delay(machine.timers, Math.min(FIRST_MAINTENANCE_MS, intervalMs), signal);
-    while (!signal.aborted) {
-      await this.attempt('upkeep', () => recorder.refresh(tidy));
-      await delay(machine.timers, intervalMs, signal);
+    const readCount = isBucket(location.description) ? 1 : Math.ceil(intervalMs / DIRECTORY_READ_INTERVAL_MS);
+    for (let reads = 0; !signal.aborted; reads++) {
+      const read = reads % readCount === 0 ? tidy : () => readRestorable(location);
+      await this.attempt('upkeep', () => recorder.refresh(read));
+      await delay(machine.timers, intervalMs / readCount, signal);
     }
   }
 

@@ -9,7 +9,7 @@ import { idOf, segmentName } from '../format/object-names.js';
 import { encodePiece, encodeSegment } from '../format/replication-stream-segments.js';
 import { isMidRestore } from '../format/snapshots.js';
 import { summaryOf } from '../format/segment-summaries.js';
-import { restorableSpans } from '../format/restore-point-timeline.js';
+import { latestRestorePoint, restorableSpans } from '../format/restore-point-timeline.js';
 import type { Fork, Manifest, ShardState, SlotRanges, Summary, ArchiveContents } from '../format/types.js';
 import { formatSlots } from '../listing/datasets.js';
 import { MID_RESTORE_TEXT, suddenlyEmpty, unownedSlotsText } from '../listing/restore-point-overview.js';
@@ -125,7 +125,12 @@ export class ShardArchiver {
       this.manifests.length,
       this.summaries.length - this.queue.summaries.length,
     ];
+    const { machine, notes } = this.context;
+    const claimedMs = notes.newestMs ?? 0;
     const { manifests, summaries } = await read();
+    const newestMs = latestRestorePoint({ manifests, summaries });
+    // The archive has lost objects, so the restore point that was reported no longer exists.
+    if ((newestMs ?? 0) < claimedMs) [notes.newestMs, notes.checkedMs] = [newestMs, machine.clock.nowMs()];
     this.manifests = [...manifests, ...this.manifests.slice(manifestCount)];
     this.summaries = [...summaries, ...this.summaries.slice(storedCount)];
     this.lookedUp = new WeakSet();

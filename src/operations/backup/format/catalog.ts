@@ -160,26 +160,37 @@ export async function readCatalog(location: BackupLocation): Promise<Catalog> {
   return { ...identity, manifests, summaries, notes, indexCount: indexes.length, problems };
 }
 
-/** The catalog for a listing or a restore. A backup with a missing, unreadable or truncated file is one of its problems. */
+/** The catalog from which listings, restores and followers derive the restore points. */
 export async function readRestorable(location: BackupLocation): Promise<Catalog> {
-  const catalog = await readCatalog(location);
+  return await withIntactSnapshots(location, await readCatalog(location));
+}
+
+/** Turns each backup with a missing, unreadable or truncated file into a problem of the catalog. */
+export async function withIntactSnapshots(location: BackupLocation, catalog: Catalog): Promise<Catalog> {
   const problems = [...catalog.problems];
   const isIntact = async (manifest: Manifest): Promise<boolean> => {
-    for (const file of snapshotsOf(manifest)) {
-      try {
-        await checkSize(location, file);
-      } catch (error) {
-        if (!(error instanceof BackupError)) throw error;
-        // Retention may have deleted the backup since the catalog was read. It deletes the manifest first.
-        if ((await location.list(snapshotName(file.id, ''))).includes(manifestName(file.id)))
-          problems.push({ name: snapshotName(file.id, file.name), error });
-        return false;
-      }
-    }
-    return true;
+    const problem = await snapshotProblem(location, manifest);
+    if (problem === null) return true;
+    // Retention may have deleted the backup since the catalog was read. It deletes the manifest first.
+    if ((await location.list(snapshotName(manifest.id, ''))).includes(manifestName(manifest.id)))
+      problems.push(problem);
+    return false;
   };
   const verdicts = await inParallel(catalog.manifests, MAX_CONCURRENT_READS, isIntact);
   return { ...catalog, manifests: catalog.manifests.filter((_, at) => verdicts[at]), problems };
+}
+
+/** Why a backup cannot be restored, as far as the sizes of its files show that; null if it is intact. */
+export async function snapshotProblem(location: BackupLocation, manifest: Manifest): Promise<Problem | null> {
+  for (const file of snapshotsOf(manifest)) {
+    try {
+      await checkSize(location, file);
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      return { name: snapshotName(file.id, file.name), error };
+    }
+  }
+  return null;
 }
 
 /** A text that sorts between a segment's name and all smaller names. */

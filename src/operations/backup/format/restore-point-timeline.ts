@@ -66,6 +66,10 @@ export function timelineOf(contents: ArchiveContents): Timeline {
   return { windows, gaps, marks: marksOf(contents, histories) };
 }
 
+export function latestRestorePoint(contents: ArchiveContents): number | null {
+  return timelineOf(contents).windows.at(-1)?.toMs ?? null;
+}
+
 export function restorePointAtOrBefore({ windows }: Timeline, atMs: number): number | null {
   const window = windows.findLast(({ fromMs }) => fromMs <= atMs);
   return window === undefined ? null : Math.min(window.toMs, atMs);

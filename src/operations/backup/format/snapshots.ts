@@ -19,11 +19,6 @@ export function snapshotsOf({ id, atMs, files }: Manifest): StoredSnapshot[] {
   return files.map((file) => ({ ...file, id, atMs }));
 }
 
-/** @param present the names of the objects in the directory of the snapshots */
-export function hasAllFiles({ id, files }: Manifest, present: ReadonlySet<string>): boolean {
-  return present.has(manifestName(id)) && files.every(({ name }) => present.has(snapshotName(id, name)));
-}
-
 /** The deployment of a manifest. The manifests of early releases count as one. */
 export function systemOf({ origin }: Manifest): string {
   return origin?.system ?? '';

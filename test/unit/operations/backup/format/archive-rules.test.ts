@@ -374,6 +374,14 @@ describe('after the loss of objects', () => {
     );
   });
 
+  it('a truncated backup replaces no older one', async () => {
+    const name = (await place.list('snapshots/')).findLast((each) => each.endsWith('.rdb'))!;
+    await place.remove(name);
+    await place.create(name, Buffer.from('R'));
+    await deleteExpired(place, await readCatalog(place), { system: '', keepMs: SECOND, nowMs: 900 * SECOND });
+    expect((await readRestorable(place)).manifests.map(({ id }) => id)).toEqual([ids[1]]);
+  });
+
   it('a manifest without its file expires', async () => {
     await lose(/rdb/, 1);
     await deleteExpired(place, await readCatalog(place), { system: '', keepMs: SECOND, nowMs: 140 * SECOND });
