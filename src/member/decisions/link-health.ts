@@ -63,7 +63,7 @@ export class LinkHealth {
     const symptom =
       this.link(from, to)?.state === 'down'
         ? 'Probes of 1500 bytes get no answer from a running server'
-        : 'Packets are lost, or the link is flapping';
+        : 'Probes often get late replies although both ends are running, as with packet loss or a flapping link';
     const text =
       culprit === undefined
         ? `The network between ${[from, to].sort().join(' and ')} is unreliable.`

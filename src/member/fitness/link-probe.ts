@@ -19,6 +19,9 @@ import { LinkCapacityProbe } from './link-capacity-probe.js';
 import { LinkProbeHistory } from './link-probe-history.js';
 import { ThroughputBaseline } from './throughput-baseline.js';
 
+/** Timers run before sockets are read, so after a pause of this process only a second timer shows that a response is missing. */
+const READ_GRACE_MS = 10;
+
 export interface LinkProbeOwner {
   connect(): ClientConnection;
   intervalMs(): number;
@@ -46,8 +49,10 @@ export class LinkProbe {
   private timer: Timer | null = null;
   /** When the pending probe was first sent; null between probes. */
   private sentAtMs: number | null = null;
-  /** When this process noticed that the response is overdue. If the process itself was paused, the response follows immediately. */
+  /** When this process noticed that the response may stall. */
   private overdueAtMs = Infinity;
+  /** The response was still missing when this process read its sockets at the limit for a stall. */
+  private isOverdue = false;
   private downAtMs = Infinity;
   private wasConnected = false;
   private wasPadded = false;
@@ -72,13 +77,14 @@ export class LinkProbe {
     if (this.sentAtMs !== null) return;
     this.sentAtMs = this.nowMs;
     this.overdueAtMs = Infinity;
+    this.isOverdue = false;
     this.restartTimeout();
     const open = this.connections.find(({ isClosed }) => !isClosed);
     this.wasConnected = open !== undefined;
     this.after(this.history.roundTripMs + LINK_STALL_MS / 2, () => {
       this.overdueAtMs = this.nowMs;
       if (this.hasHeavyTraffic) this.capacity.send();
-      this.after(LINK_LATE_MS, () => this.onLate());
+      this.after(LINK_STALL_MS / 2 - READ_GRACE_MS, () => this.after(READ_GRACE_MS, () => this.onOverdue()));
     });
     this.wasPadded = isPadded;
     if (isPadded) this.paddedAtMs = this.sentAtMs;
@@ -142,6 +148,11 @@ export class LinkProbe {
     });
   }
 
+  private onOverdue(): void {
+    this.isOverdue = true;
+    this.after(LINK_LATE_MS - LINK_STALL_MS / 2, () => this.onLate());
+  }
+
   private onLate(): void {
     const { owner, nowMs } = this;
     if (owner.isBusy()) this.restartTimeout();
@@ -154,11 +165,10 @@ export class LinkProbe {
   }
 
   private onResponse(connection: ClientConnection, reply: Reply): void {
-    const { nowMs, state, wasConnected } = this;
+    const { nowMs, state, wasConnected, isOverdue } = this;
     const elapsedMs = nowMs - (this.sentAtMs ?? nowMs);
     const [loadedAgoMs, isIdle, heavyAgoMs, heavyBytesPerSecond] = Array.isArray(reply) ? reply : [];
     const bytesPerSecond = Number(heavyAgoMs) <= elapsedMs ? Number(heavyBytesPerSecond) : 0;
-    const isOverdue = nowMs - this.overdueAtMs >= LINK_STALL_MS / 2;
     const isStall =
       isOverdue &&
       wasConnected &&
