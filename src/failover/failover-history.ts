@@ -33,6 +33,10 @@ export class FailoverHistory {
     return [...this.#steps.values()].flat();
   }
 
+  clear(): void {
+    this.#steps.clear();
+  }
+
   record(event: FailoverEvent): void {
     const text = describeStep(event.kind, event, this.formatter);
     if (text === null || !('master' in event) || event.master.role !== 'master') return;

@@ -67,6 +67,7 @@ export class SentinelModel {
   currentEpoch: number;
   private readonly external = new Map<ExternalReplica, SentinelInstance>();
   private votedTerm = 0;
+  private hasKnownMaster = false;
   private failover: FailoverEvents | null = null;
   private pendingSwitch: { readonly publish: () => void; readonly timer: Timer } | null = null;
 
@@ -138,6 +139,7 @@ export class SentinelModel {
       [...list.names, ...others.map(({ name }) => name)].filter((name) => name !== localMember.name),
     );
     for (const server of this.servers.values()) this.updateServer(server);
+    this.forgetWaitForFirstMaster();
     for (const sentinel of this.sentinels.values()) {
       const view = groupView.reportOf(sentinel.name)?.sentinel ?? null;
       if (view !== null) sentinel.id = this.dependencies.idOf(sentinel.name);
@@ -254,6 +256,13 @@ export class SentinelModel {
     this.markSubjectivelyDown(instance);
   }
 
+  /** A master that starts later than this member was suspected, but this member has not seen it fail, so that is no outage in the history. */
+  private forgetWaitForFirstMaster(): void {
+    if (this.hasKnownMaster || this.master.view === null || this.master.downSinceMs !== null) return;
+    this.hasKnownMaster = true;
+    this.dependencies.events.history.clear();
+  }
+
   private updateExternal(): void {
     const { events, external } = this.dependencies;
     const replicas = external.all.filter(({ hasBeenProbed }) => hasBeenProbed);
@@ -358,6 +367,7 @@ export class SentinelModel {
   private switchMaster(): void {
     const { events, timers, idOf } = this.dependencies;
     this.publishSwitch();
+    this.hasKnownMaster = true;
     const former = this.master;
     const successor = this.instanceOf(this.announcement.master, 'server');
     const { master, peer } = this.eventSubject(successor);

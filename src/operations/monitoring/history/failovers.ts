@@ -31,7 +31,7 @@ export interface Failover {
   /** The epoch in which the successor was elected, if an instance reports it. */
   readonly epoch: string | null;
   readonly startMs: number;
-  /** The time until the successor was announced; null without one, and for a switchover whose start no instance reports. */
+  /** The time until the successor was announced; null without one, and if no instance reports the start. */
   readonly totalMs: number | null;
   readonly title: string;
   /** The phases that have ended, in their order. */
@@ -81,7 +81,7 @@ function failoverOf(outage: Outage, names: Names, state: MasterState): Failover 
     ({ event }, index) => index < switchIndex || !OUTDATED_EVENTS.includes(event),
   );
   const steps = timelineOf(current, names);
-  const [{ master, timeMs, observerName }] = steps;
+  const [{ master, timeMs }] = steps;
   const switched = steps.find(({ event }) => event === 'switched');
   const unreplaced = isSwitchover(outage)
     ? outage.isOver || isAborted(outage)
@@ -90,8 +90,12 @@ function failoverOf(outage: Outage, names: Names, state: MasterState): Failover 
     : isOpen
       ? 'open'
       : 'recovered';
-  // A successor that leads its own switchover reports it only after the wait for the master's last writes.
-  const isTimed = !isSwitchover({ steps }) || observerName !== names.instance(switched?.replica ?? '');
+  // A confirmation or a vote has an earlier start that nobody reports. A successor reports its own switchover only after its longest wait.
+  const isTimed = steps.some(({ event, observerName }) =>
+    isSwitchover(outage)
+      ? event === 'attempt-started' && observerName !== names.instance(switched?.replica ?? '')
+      : event !== 'confirmed' && FAILURE_EVENTS.includes(event),
+  );
   const facts = {
     name: names.group(steps),
     master,
@@ -102,7 +106,8 @@ function failoverOf(outage: Outage, names: Names, state: MasterState): Failover 
     totalMs: switched && isTimed ? switched.offsetMs : null,
   } as const;
   const isBack = outage.isOver || state === 'serving';
-  return { ...facts, title: titleOf(facts, names, isBack), phases: isTimed ? phasesOf(steps) : [], steps };
+  const title = titleOf(facts, names, { isBack, isPlanned: isSwitchover(outage) });
+  return { ...facts, title, phases: isTimed ? phasesOf(steps) : [], steps };
 }
 
 /**
@@ -171,12 +176,13 @@ export function joinedSteps({ steps }: Failover): (TimelineStep & { readonly oth
 function titleOf(
   failover: Omit<Failover, 'title' | 'phases' | 'steps'>,
   names: Names,
-  isBack: boolean,
+  { isBack, isPlanned }: { isBack: boolean; isPlanned: boolean },
 ): string {
   const { name, successor, outcome, epoch, totalMs } = failover;
   const master = names.instance(failover.master);
+  const how = totalMs !== null ? ` in ${formatDuration(totalMs)}` : isPlanned ? ' in a switchover' : '';
   const result = {
-    replaced: `${master} was replaced by ${names.instance(successor ?? '')} in ${totalMs === null ? 'a switchover' : formatDuration(totalMs)}`,
+    replaced: `${master} was replaced by ${names.instance(successor ?? '')}${how}`,
     recovered: isBack ? `${master} came back` : `the outage of ${master} has ended`,
     aborted: `the switchover from ${master} was aborted`,
     open: `${master} is not replaced yet`,

@@ -14,6 +14,8 @@ export interface Step extends HistoryStep {
   readonly startedMs?: number;
   /** For a step that signals a failure: when the observer last heard from the master. Absent if it may not have since its own start. */
   readonly heardMs?: number;
+  /** For an announcement: a node's view has shown the successor as the master's replica before, which proves a promotion. */
+  readonly isPromotion?: true;
 }
 
 export interface Outage {
@@ -82,10 +84,12 @@ function promotionIn({ switched }: Outage): string {
   return `${switched?.replica} ${switched?.epoch}`;
 }
 
-/** Whether the announced master was elected here. The announcements of stock instances have no epoch, and only follow promotions. */
+/** Whether the announced master was elected here. The announcements of stock sentinels have no epoch, and only follow promotions. */
 function hasElection({ steps, switched }: Outage): boolean {
-  const proves = ({ event, epoch }: Step): boolean =>
-    event === 'promoted' || (ELECTION_EVENTS.includes(event) && epoch === switched?.epoch);
+  const proves = ({ event, epoch, isPromotion }: Step): boolean =>
+    event === 'promoted' ||
+    isPromotion === true ||
+    (ELECTION_EVENTS.includes(event) && epoch === switched?.epoch);
   return switched !== null && (switched.epoch === undefined || steps.some(proves));
 }
 

@@ -18,7 +18,7 @@ export interface LiveStep extends Step {
 
 /** An event as an instance reports it. `master` is empty unless it belongs to the failover of a master. */
 export type RawEvent = Pick<LiveStep, 'eventName' | 'detail'> &
-  Partial<Pick<LiveStep, 'name' | 'master' | 'member'>>;
+  Partial<Pick<LiveStep, 'name' | 'master' | 'member' | 'epoch' | 'isPromotion'>>;
 
 export type Nodes = ReadonlyMap<string, NodeView>;
 
@@ -31,11 +31,11 @@ const KINDS = new Map(
 export const SENTINEL_CHANNELS = [...KINDS.keys()].filter((eventName) => /^[+-]/.test(eventName));
 
 export function stepOf(given: RawEvent, observer: string, timeMs: number): LiveStep {
-  const { eventName, detail, name = '', master = '', member = '' } = given;
+  const { eventName, detail, name = '', master = '', member = '', ...election } = given;
   const event = KINDS.get(eventName) ?? 'other';
   const replica = member === master ? '' : member;
   const text = describeEvent({ event, eventName, detail }, replica === '' ? 'the master' : replica) ?? '';
-  return { timeMs, observer, name, master, event, replica, text, eventName, detail, member };
+  return { timeMs, observer, name, master, event, replica, text, eventName, detail, member, ...election };
 }
 
 /** The text of a step; null if only verbose output shows it. */
@@ -92,6 +92,10 @@ export function* eventsBetween(before: Nodes, after: Nodes): Iterable<RawEvent> 
     const former = before.get(was.masterId ?? '');
     if (former === undefined || node.slots.length === 0) continue;
     const [master, member] = [former, node].map((each) => eventAbout(each, '', null).member);
-    yield { eventName: '+switch-master', detail: null, name: former.id, master, member };
+    // A whole failover may lie between two views. It was no switchover then, although the start of the failure is unknown.
+    if (after.get(former.id)?.flags.has('fail') === true && !former.flags.has('fail'))
+      yield eventAbout(former, 'fail', null);
+    const election = { epoch: String(node.configEpoch), isPromotion: true } as const;
+    yield { eventName: '+switch-master', detail: null, name: former.id, master, member, ...election };
   }
 }

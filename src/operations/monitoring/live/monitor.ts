@@ -109,7 +109,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
 
   /** Keeps the faults of masters, and the steps of instances that have no history of their own. */
   private recordStep({ eventName, detail, member: _member, ...step }: LiveStep): void {
-    const epoch = this.epochOf(step, eventName, detail);
+    const epoch = this.epochOf(step, eventName, detail) ?? step.epoch;
     const isKept =
       step.event === 'fault' || step.event === 'repaired'
         ? this.status.groups.some(({ master }) => master === step.master)

@@ -5,8 +5,8 @@ import { parseMemberName } from '../../../../../src/member/model/member-list.js'
 import { Monitor } from '../../../../../src/operations/monitoring/live/monitor.js';
 import { settled } from '../../../../simulation/verdict/served-experiment.js';
 import { advanceWithPromises } from '../../../../simulator/commands/command-line.js';
-import { PASSWORD, type ServedWorld } from '../../../../simulator/serve/served-world.js';
-import { formed, THREE } from '../../../../support/served-calls.js';
+import { PASSWORD, ServedWorld } from '../../../../simulator/serve/served-world.js';
+import { formed, LIMIT_MS, THREE, untilReady } from '../../../../support/served-calls.js';
 
 async function monitorOf(world: ServedWorld, host: string): Promise<Monitor> {
   const process = world.virtualWorld.createProcess(`watch-${world.nowMs}`);
@@ -22,6 +22,20 @@ async function monitorOf(world: ServedWorld, host: string): Promise<Monitor> {
   await settled(world, monitor.start());
   return monitor;
 }
+
+test('the slow start of the first master is no outage', async () => {
+  const world = new ServedWorld();
+  for (const host of THREE.members) world.start(host, THREE);
+  const processes = () => [...world.virtualWorld.host('a').processes];
+  world.until(() => processes().length > 1, LIMIT_MS);
+  const server = processes()[1];
+  server.pause();
+  world.advance(5000);
+  expect((await monitorOf(world, 'b')).failovers).toMatchObject([{ outcome: 'open' }]);
+  server.resume();
+  untilReady(world, THREE.members);
+  expect((await monitorOf(world, 'b')).failovers).toEqual([]);
+});
 
 test('a member that catches up reports no failover to a member that is down', async () => {
   const world = formed();

@@ -118,3 +118,20 @@ test("a master's ranges of slots are named, and the loss of its last slot is no 
   expect(JSON.stringify(bench.call('server-1', 'CLUSTER', 'HISTORY'))).toContain('switched');
   expect(monitor.failovers).toEqual([]);
 });
+
+test('a switchover gets no duration when only its voters remember it', async () => {
+  const { bench, world, pass } = await watched('cluster');
+  bench.call('server-2', 'CLUSTER', 'FAILOVER');
+  await pass(3000);
+  const restarted = bench.servers.slice(0, 2);
+  for (const name of restarted) world.kill(name);
+  for (const name of restarted) world.restart(name);
+  await pass(3000);
+  const later = new Monitor(world.virtualWorld.createProcess('later'), bench.targetOf(), ['vedette-cli']);
+  onTestFinished(() => later.stop());
+  await Promise.all([later.start(), pass(1000)]);
+  expect(later.failovers[0]).toMatchObject({
+    title: expect.stringContaining('in a switchover (epoch 4)'),
+    totalMs: null,
+  });
+});

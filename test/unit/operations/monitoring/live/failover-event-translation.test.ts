@@ -1,6 +1,7 @@
 /** The messages of stock sentinels and the views of stock nodes become the steps that Vedette's members tell. */
 import { expect, test } from 'vitest';
 import { parseClusterNodes } from '../../../../../src/client/cluster-nodes.js';
+import { failoversOf } from '../../../../../src/operations/monitoring/history/failovers.js';
 import {
   eventOfMessage,
   eventsBetween,
@@ -20,10 +21,28 @@ test.each([
   expect(stepOf(eventOfMessage(channel, payload), 's:1', 0)).toMatchObject({ event, master, text });
 });
 
+const view = (...lines: string[]) =>
+  new Map(parseClusterNodes(lines.join('\n')).map((node) => [node.id, node]));
+const before = view('A a:1@2 master - 0 0 1 connected 0-9', 'B b:1@2 slave A 0 0 1 connected');
+
+test.each([
+  ['master,fail -', 'A: a:1 was replaced by b:1 (epoch 2)'],
+  ['slave B', 'A: a:1 was replaced by b:1 in a switchover (epoch 2)'],
+  ['master -', 'A: a:1 was replaced by b:1 in a switchover (epoch 2)'],
+])(
+  'a promotion between two views, which leaves the master as "%s", has an epoch and no duration',
+  (role, title) => {
+    const after = view(`A a:1@2 ${role} 0 0 1 connected`, 'B b:1@2 master - 0 0 2 connected 0-9');
+    const steps = ['c:1', 'd:1'].flatMap((observer, timeMs) =>
+      [...eventsBetween(before, after)].map((event) => stepOf(event, observer, timeMs)),
+    );
+    expect(failoversOf(steps.filter(({ master }) => master !== ''))).toMatchObject([
+      { title, totalMs: null, phases: [] },
+    ]);
+  },
+);
+
 test('the views of a node show a failover', () => {
-  const view = (...lines: string[]) =>
-    new Map(parseClusterNodes(lines.join('\n')).map((node) => [node.id, node]));
-  const before = view('A a:1@2 master - 0 0 1 connected 0-9', 'B b:1@2 slave A 0 0 1 connected');
   const failing = view('A a:1@2 master,fail - 0 0 1 connected 0-9', 'B b:1@2 slave A 0 0 1 connected');
   const after = view('A a:1@2 master,fail - 0 0 1 connected', 'B b:1@2 master - 0 0 2 connected 0-9');
   const steps = [...eventsBetween(before, failing), ...eventsBetween(failing, after)].map((sign) =>
