@@ -64,6 +64,15 @@ test(
     expect(
       (await group.run('restore', '--from', place, '--dry-run', '--replace', group.nameOf(1))).status,
     ).toBe(0);
+
+    const { output } = await group.run('status', group.nameOf(1).replace(/\d+$/, String(group.port + 2000)));
+    expect(output).toContain("If that is a member's dashboard");
+
+    for (const number of ALL) await group.stop(number);
+    group.start(1, ALL, '--backup', place);
+    await expect
+      .poll(async () => (await group.run('status', group.nameOf(1))).output, WAIT)
+      .toContain('The latest restore point in');
   },
 );
 

@@ -41,13 +41,16 @@ const REFUSAL = /^(?:NOAUTH|WRONGPASS|NOPERM|DENIED|BUSY|ERR max number of clien
 /** A server that has reached maxclients resets the connection, which can discard its reply. */
 const CLOSED_BY_SERVER = ['CLOSED', 'ECONNRESET', 'EPIPE'];
 
-/** Returns the server's mode, `managed` for a member's server, or `proxy` for a member's proxy. Null if it does not respond. */
+/**
+ * Returns the server's mode, `managed` for a member's server, `proxy` for a member's proxy, or `foreign` for another protocol. Null if it
+ * does not respond.
+ */
 export async function serverKind(
   platform: ClientPlatform,
   address: HostAndPort,
   credentials: Credentials,
   timeoutMs: number,
-): Promise<'cluster' | 'standalone' | 'managed' | 'proxy' | 'refusing' | 'closing' | null> {
+): Promise<'cluster' | 'standalone' | 'managed' | 'proxy' | 'refusing' | 'closing' | 'foreign' | null> {
   const options = {
     ...credentials,
     isOptional: true as const,
@@ -64,6 +67,7 @@ export async function serverKind(
   connection.close();
   if (isError(reply)) {
     if (REFUSAL.test(reasonOf(reply)) || isNameRefusal(reply)) return 'refusing';
+    if (codeOf(reply) === 'PROTOCOL') return 'foreign';
     return CLOSED_BY_SERVER.includes(codeOf(reply)) ? 'closing' : null;
   }
   const info = infoFields(reply);

@@ -64,8 +64,18 @@ export async function accessFrom(
 ): Promise<Access> {
   const seeds = flags.cluster ?? flags.sentinel;
   const member = command.args.at(0);
-  if (member !== undefined && seeds === undefined)
-    return accessByAddress(platform, flags, membersOf(command), absentMember);
+  if (member !== undefined && seeds === undefined) {
+    const access = await accessByAddress(platform, flags, membersOf(command), absentMember);
+    const { name } = flags;
+    if (name === undefined || (access.reports === undefined && access.target.mode !== 'cluster'))
+      return access;
+    const { MASTER_NAME } = await import('../../member/components/configuration.js');
+    if (name === MASTER_NAME) return access;
+    throw new ServeError(
+      'BAD_SETTING',
+      `${member} has no master named ${name}. Omit --name, which selects among the masters of sentinels.`,
+    );
+  }
   if (seeds === undefined || member !== undefined)
     command.error('error: one of a member, --sentinel or --cluster must be given');
   return accessToSeeds(platform, flags, seeds);
@@ -97,6 +107,10 @@ export async function accessByAddress(
   if (modes.includes('cluster')) return accessToSeeds(platform, { ...flags, cluster: addresses }, addresses);
   if (modes.includes('managed')) {
     const text = `${names[modes.indexOf('managed')]} is the port of a member's server. Name the member as --members does.`;
+    throw new ServeError('NO_ANSWER', text);
+  }
+  if (modes.every((mode) => mode === 'foreign')) {
+    const text = `${names[0]} answers, but not in Redis's protocol. If that is a member's dashboard, name the member as --members does.`;
     throw new ServeError('NO_ANSWER', text);
   }
   const sentinels = addresses.map(({ host }) => ({ host, port: SENTINEL_PORT }));

@@ -5,7 +5,7 @@ import { numberIn } from '../../../client/printable-text.js';
 import { PASSWORD, type AdviceWriter } from './advice/advice-writer.js';
 import { advice, withSentence, type Step } from './advice/step.js';
 import { certificateExpiries } from './certificate-expiry.js';
-import { fileProblem, followersOf, linkCheck, type Election } from './election-outcome.js';
+import { canLogIn, fileProblem, followersOf, linkCheck, type Election } from './election-outcome.js';
 import type { Doubt } from './doubt.js';
 import type { Fact } from './facts/observed-fact.js';
 import { isGettingData } from './replica-ranking-inputs.js';
@@ -120,7 +120,8 @@ function* risksAt(
   if (unfitness !== null) {
     const { title, text, fix } = unfitness;
     const unfit = replicas.filter(
-      (each) => each !== winner && (isGettingData(each) || fileProblem(each) !== null),
+      (each) =>
+        each !== winner && (isGettingData(each) || fileProblem(each) !== null || !canLogIn(each, winner)),
     );
     yield {
       code: 'no-successor',
@@ -135,7 +136,9 @@ function* risksAt(
         (unfit.length > 0 || replicas.some(({ isAlive }) => !isAlive))
           ? [
               ...causedByFaulty(replicas),
-              ...unfit.map((each) => causedByInstance(each, 'broken-replication', 'unwritable-file')),
+              ...unfit.map((each) =>
+                causedByInstance(each, 'broken-replication', 'unwritable-file', 'passwords-differ'),
+              ),
             ]
           : [
               fix

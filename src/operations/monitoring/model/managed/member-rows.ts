@@ -84,7 +84,8 @@ function stateOf(
   if (context.members.hanging.includes(member)) return 'hanging';
   if (state === 'silent' || state === 'unlisted') return mainComponent?.state ?? 'down';
   if (state !== 'ready' && state !== 'not ready') return state;
-  if (member.isWitness === true || isSpare(member, context) || mainComponent?.state === 'up')
+  // Without a reading of its server, the member's own report decides.
+  if (member.isWitness === true || isSpare(member, context) || !mainComponent || mainComponent.state === 'up')
     return state === 'ready' ? 'up' : state;
-  return mainComponent === undefined || mainComponent.state === 'down' ? 'not ready' : mainComponent.state;
+  return mainComponent.state === 'down' ? 'not ready' : mainComponent.state;
 }

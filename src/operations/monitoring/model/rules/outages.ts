@@ -32,11 +32,13 @@ function isUnread({ readings, topology, adviceWriter }: AssessmentContext): bool
 /** A given address that replies is running, so it shows no outage. */
 export function* unreadableSeeds(context: AssessmentContext): Explanations {
   const { seeds, byAddress, mode } = context.readings;
+  const { isManaged } = context.adviceWriter;
   for (const seed of isUnread(context) ? seeds : []) {
     const problem = byAddress.get(seed)?.problem;
     if (problem?.kind === 'denied')
-      yield { members: [seed], ...describeDenial(problem, mode === 'sentinel') };
-    else if (problem && (isResponding(problem) || problem.kind === 'unexpected'))
+      yield { members: [seed], ...describeDenial(problem, mode === 'sentinel' && !isManaged) };
+    // Members report themselves why their instances do not work.
+    else if (!isManaged && problem && (isResponding(problem) || problem.kind === 'unexpected'))
       yield {
         title: 'An instance answers, but cannot be read',
         members: [seed],
@@ -153,7 +155,10 @@ function causesOfOutage(group: Group, { groups, topology }: AssessmentContext): 
   if (master.isAlive && lacksReplicas(master) && !demandsTooManyReplicas(master, replicas))
     return replicas
       .filter(({ isLinked, isAlive }) => isLinked !== true || !isAlive)
-      .map((each) => causedByInstance(each, 'broken-replication', 'passwords-differ'));
+      .map((each) => ({
+        ...causedByInstance(each, 'broken-replication', 'passwords-differ'),
+        setting: 'masterauth',
+      }));
   // Room for more clients would not end an outage that is caused by memory.
   if (master.response?.write?.code === 'OOM' && isOverloaded(master)) return [];
   if (causedByFaulty([master]).length > 0 || master.info.get('cluster_state') !== 'fail')

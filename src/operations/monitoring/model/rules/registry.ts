@@ -131,7 +131,7 @@ const electorates: Scope<JudgedGroup> = (context) =>
 
 const RULES: readonly Rule[] = [
   // Outages
-  once('unchecked', 'at-risk', manual, unreadableSeeds),
+  once('unchecked', 'at-risk', always, unreadableSeeds),
   once('no-answer', 'down', always, noResponse),
   once('no-answer', 'down', manual, unmonitoredNames),
   once('no-answer', 'advice', manual, silentSeeds),

@@ -9,7 +9,7 @@ import { isGettingData } from '../replica-ranking-inputs.js';
 import { promotionCheck } from '../sentinel-election-prediction.js';
 import type { FindingCode } from '../status.js';
 import { addressesOf, type Candidate, type Group, type Server, type Topology } from '../topology.js';
-import { hasFailedDisk } from '../write-availability.js';
+import { hasFailedDisk, lacksReplicas } from '../write-availability.js';
 import { repairDisk } from './outages.js';
 import {
   causedByFaulty,
@@ -21,9 +21,13 @@ import {
 } from './rule.js';
 import { promotionFix } from './sentinel-logins.js';
 
-/** The rule for the risks with this code that the verdict has found. */
+/**
+ * The rule for the risks with this code that the verdict has found. A master that lacks replicas has the forecasts of its failover as
+ * further symptoms, so they are left out: none of them is the cause, and their commands would not end the outage.
+ */
 export function risksOfVerdict(code: FindingCode) {
-  return function* ({ risks }: JudgedGroup, { adviceWriter }: AssessmentContext): Explanations {
+  return function* ({ master, risks }: JudgedGroup, { adviceWriter }: AssessmentContext): Explanations {
+    if (code !== 'split-brain' && master.isAlive && lacksReplicas(master)) return;
     for (const { text, members, fix, ...risk } of risks.filter((each) => each.code === code))
       yield {
         ...risk,

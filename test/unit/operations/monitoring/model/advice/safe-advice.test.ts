@@ -102,6 +102,50 @@ test('a dead replica comes before the writes that it stops', async () => {
   ]);
 });
 
+test.each([1, 2])(
+  'the masterauth of %i replicas is the only cause of the writes that it stops',
+  async (replicas) => {
+    const bench = started({ login: 'password', replicas }, (name) =>
+      name.startsWith('server') ? ['min-replicas-to-write 1'] : [],
+    );
+    for (const name of bench.servers.slice(1)) bench.call(name, 'CONFIG', 'SET', 'masterauth', 'old');
+    const expectOnly = async (severity: string): Promise<void> => {
+      const status = await bench.status();
+      expect(status.causes.filter((cause) => cause.severity !== 'advice')).toMatchObject([
+        { severity, title: 'A replica has a wrong masterauth or masteruser' },
+      ]);
+      expect(flat(status)).not.toContain('SET min-replicas-to-write');
+    };
+    // A single replica has no follower after a failover, whatever its login is.
+    if (replicas > 1) await expectOnly('at-risk');
+    bench.call('server-1', 'CLIENT', 'KILL', 'TYPE', 'replica');
+    for (const waitMs of [500, 3000, 12_000]) {
+      bench.world.advance(waitMs);
+      await expectOnly('down');
+    }
+  },
+);
+
+test.each([{}, { shardCount: 2 }])(
+  'a refused login at members with the options %j is no outage',
+  async (options) => {
+    const { virtualWorld } = formed({ members: [...'abc'], ...options });
+    const result = await runVedetteIn(virtualWorld, ['status', 'a', '--user', 'ops', '--password', PASSWORD]);
+    expect(result.status).toBe(1);
+    expect(result.output).toMatch(/^AT RISK: A server rejects this command's password/);
+    expect(result.output).not.toMatch(/DOWN|not ready|start the/);
+  },
+);
+
+test('members have only one master name', async () => {
+  const { virtualWorld } = formed({ members: [...'abc'] });
+  const outputOf = async (command: string, name: string): Promise<string> =>
+    (await runVedetteIn(virtualWorld, [command, 'a', '--name', name, '--password', PASSWORD])).output;
+  for (const command of ['status', 'history'])
+    expect(await outputOf(command, 'typo')).toMatch(/^vedette: a:6379 has no master named typo/);
+  expect(await outputOf('status', 'mymaster')).toMatch(/^HEALTHY/);
+});
+
 test("the port of a member's server is named as such, and not as an outage", async () => {
   const { virtualWorld } = formed({ members: [...'abc'] });
   const { output } = await runVedetteIn(virtualWorld, ['status', 'a:16379', '--password', PASSWORD]);
