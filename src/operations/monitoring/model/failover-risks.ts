@@ -25,7 +25,6 @@ export const RISK_CODES = [
 
 export interface Risk {
   readonly code: (typeof RISK_CODES)[number];
-
   readonly title: string;
   /** A clause that can follow "But". */
   readonly text: string;
@@ -119,10 +118,9 @@ function* risksAt(
   const unfitness = writeBlockerOf(winner, master, followers.length);
   if (unfitness !== null) {
     const { title, text, fix } = unfitness;
-    const unfit = replicas.filter(
-      (each) =>
-        each !== winner && (isGettingData(each) || fileProblem(each) !== null || !canLogIn(each, winner)),
-    );
+    const isUnfit = (each: Candidate): boolean =>
+      !each.isAlive || isGettingData(each) || fileProblem(each) !== null || !canLogIn(each, winner);
+    const unfit = replicas.filter((each) => each !== winner && isUnfit(each));
     yield {
       code: 'no-successor',
       title,
@@ -132,14 +130,10 @@ function* risksAt(
         fix ? adviceWriter.set(winner, fix[0], fix[1]) : adviceWriter.at(winner, 'INFO'),
       ],
       causedBy:
-        followers.length < replicasNeededBy(winner) &&
-        (unfit.length > 0 || replicas.some(({ isAlive }) => !isAlive))
-          ? [
-              ...causedByFaulty(replicas),
-              ...unfit.map((each) =>
-                causedByInstance(each, 'broken-replication', 'unwritable-file', 'passwords-differ'),
-              ),
-            ]
+        followers.length < replicasNeededBy(winner) && unfit.length > 0
+          ? unfit.map((each) =>
+              causedByInstance(each, 'broken-replication', 'unwritable-file', 'passwords-differ'),
+            )
           : [
               fix
                 ? { ...causedByInstance(winner, 'settings-differ'), setting: fix[0] }

@@ -22,7 +22,6 @@ export interface Member extends Partial<GroupServer> {
   readonly state: MemberRunState;
   /** The member's own reason why its server does not work. */
   readonly fault?: Blocker;
-
   /** The member's server, then its port for Sentinel clients. */
   readonly components: readonly Peer[];
   readonly addresses: readonly string[];

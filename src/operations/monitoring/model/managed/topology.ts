@@ -123,13 +123,11 @@ function withMemberNames(topology: Topology, group: ReportedGroup): Topology {
   return {
     ...topology,
     // The voters that are no servers are witnesses.
-
     groups: groups.map((each) => ({
       ...each,
       voters: each.voters.map(port),
       witnesses: each.witnesses?.map(port),
     })),
-
     ports: topology.ports?.map(port),
     outsiders: topology.outsiders?.map((each) => server(each)),
     spares: topology.spares.map((spare) => ({ ...spare, server: server(spare.server) })),
@@ -304,7 +302,6 @@ function groupOf(
     electors: 'servers',
     voters: [master, ...replicas, ...witnesses],
     witnesses,
-
     takesMs: (timeoutMs ?? 0) + FAILOVER_MS.vedette,
     takesAfterExitMs: FAILOVER_MS.vedette,
   };

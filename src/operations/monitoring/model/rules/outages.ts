@@ -48,11 +48,8 @@ export function* unreadableSeeds(context: AssessmentContext): Explanations {
 }
 
 export function* noResponse(context: AssessmentContext, earlier: readonly Observation[]): Explanations {
-  const {
-    readings: { seeds, byAddress, mode },
-    topology,
-    adviceWriter,
-  } = context;
+  const { readings, topology, adviceWriter } = context;
+  const { seeds, byAddress, mode } = readings;
   if (!isUnread(context) || earlier.some(({ code }) => code === 'unchecked')) return;
   const problems = seeds.flatMap((seed) => byAddress.get(seed)?.problem ?? []);
   const subject =
@@ -75,11 +72,8 @@ export function* noResponse(context: AssessmentContext, earlier: readonly Observ
 }
 
 export function* unmonitoredNames(context: AssessmentContext): Explanations {
-  const {
-    readings: { names },
-    topology,
-    adviceWriter,
-  } = context;
+  const { readings, topology, adviceWriter } = context;
+  const { names } = readings;
   const unknown = names.filter((name) => !topology.groups.some((group) => group.name === name));
   if (isUnread(context) || topology.sentinels.length === 0 || (names.length > 0 && unknown.length === 0))
     return;
@@ -128,7 +122,6 @@ export function* silentSeeds({ readings: { seeds, byAddress }, topology }: Asses
 
 export function* masterDown(group: JudgedGroup, context: AssessmentContext): Explanations {
   const { adviceWriter } = context;
-
   const { master, replicas, verdict, cause } = group;
   if (cause === null) return;
   const stopped = [master, ...replicas].filter(({ isAlive }) => !isAlive);
