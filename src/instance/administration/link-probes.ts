@@ -8,6 +8,11 @@ import type { Client } from '../../engine/server/clients/client.js';
 import { CRON_MS } from '../../engine/server/cron-timer.js';
 import type { Server } from '../../engine/server/server.js';
 
+type ServerParts = Pick<
+  Server,
+  'cronTasks' | 'cronTimer' | 'runQueue' | 'statistics' | 'steadyClock' | 'steadyNowMs'
+>;
+
 /** A server pause that could be mistaken for a retransmission delays the cron tick by at least this time. */
 const LATE_TICK_MS = 50;
 /** An idle server's cron is too slow to notice a pause. While probes come in a burst, it ticks normally this many times after each. */
@@ -25,7 +30,7 @@ export class LinkProbes {
   private heavyAtMs: number;
   private heavyBytesPerSecond = 0;
 
-  constructor(private readonly server: Server) {
+  constructor(private readonly server: ServerParts) {
     this.tickedAtMs = this.loadedAtMs = this.heavyAtMs = server.steadyClock.nowMs();
     server.cronTasks.push(() => {
       this.tick();

@@ -2,7 +2,7 @@
  * Records in the group file, during a shutdown, the position at which the server has stopped. This shutdown participant must finish after
  * those that save the data.
  */
-import type { ServerFacts } from '../../failover/durable/state-machine-types.js';
+import type { ServerFacts } from '../../failover/durable/server-facts.js';
 import type { VoterState } from '../../failover/durable/voter-state.js';
 import type { Server } from '../../engine/server/server.js';
 import type { ShutdownParticipant } from '../../engine/server/shutdown.js';
@@ -12,7 +12,7 @@ export class CleanShutdownRecord implements ShutdownParticipant {
   #wait: { readonly sinceMs: number; readonly done: (isDone: boolean) => void } | null = null;
 
   constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, 'platform' | 'shutdown'>,
     private readonly state: VoterState,
     /** Lets the state machine take a step. */
     private readonly onChange: () => void,

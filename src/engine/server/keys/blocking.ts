@@ -17,6 +17,8 @@ import type { Command } from '../dispatch/command.js';
 import type { Server } from '../server.js';
 import { WaitQueues, type Waiter, type WaitQueue } from './wait-queues.js';
 
+type ServerParts = Pick<Server, 'beginTurn' | 'dispatcher' | 'keyLocks' | 'platform' | 'resumeLater'>;
+
 /** True if the command would surely block again on this value of a ready key, so that it need not be executed. */
 export type KeepsWaiting = (entry: Entry) => boolean;
 
@@ -28,7 +30,6 @@ export interface BlockedState {
   readonly kind: 'keys' | 'other';
   readonly command: Command | null;
   readonly request: Request;
-  readonly database: Database;
   readonly keys: readonly string[];
   readonly waiters: readonly Waiter[];
   /** The type of value that can serve the client. A key with a value of another type does not wake it. */
@@ -65,7 +66,7 @@ export class Blocking {
   /** Set when a command that was executed again stays blocked. */
   staysBlocked = false;
 
-  constructor(private readonly server: Server) {}
+  constructor(private readonly server: ServerParts) {}
 
   get hasReadyKeys(): boolean {
     return this.ready.length > 0;
@@ -97,7 +98,6 @@ export class Blocking {
       kind: 'keys',
       command: client.command,
       request: (client.request = (options.request ?? client.request).keep()),
-      database: client.database,
       keys: options.keys,
       waiters: this.queues.join(client, options.keys, options.wakeOnDelete ?? false),
       type: options.type,
@@ -121,7 +121,6 @@ export class Blocking {
       kind: 'other',
       command: client.command,
       request: (client.request = client.request.keep()),
-      database: client.database,
       keys: [],
       waiters: [],
       type: null,
