@@ -10,7 +10,7 @@ import type { Server } from '../../engine/server/server.js';
 
 type ServerParts = Pick<
   Server,
-  'cronTasks' | 'cronTimer' | 'runQueue' | 'statistics' | 'steadyClock' | 'steadyNowMs'
+  'cronTasks' | 'cronTimer' | 'platform' | 'runQueue' | 'statistics' | 'steadyClock' | 'steadyNowMs'
 >;
 
 /** A server pause that could be mistaken for a retransmission delays the cron tick by at least this time. */
