@@ -24,11 +24,13 @@ function isUnread({ readings, topology, adviceWriter }: AssessmentContext): bool
 /** A given address that replies is running, so it shows no outage. */
 export function* unreadableSeeds(context: AssessmentContext): Explanations {
   const { seeds, byAddress, mode } = context.readings;
+  const { isManaged } = context.adviceWriter;
   for (const seed of isUnread(context) ? seeds : []) {
     const problem = byAddress.get(seed)?.problem;
     if (problem?.kind === 'denied')
-      yield { members: [seed], ...describeDenial(problem, mode === 'sentinel') };
-    else if (problem && (isResponding(problem) || problem.kind === 'unexpected'))
+      yield { members: [seed], ...describeDenial(problem, mode === 'sentinel' && !isManaged) };
+    // Members report themselves why their instances do not work.
+    else if (!isManaged && problem && (isResponding(problem) || problem.kind === 'unexpected'))
       yield {
         title: 'An instance answers, but cannot be read',
         members: [seed],
@@ -38,11 +40,8 @@ export function* unreadableSeeds(context: AssessmentContext): Explanations {
 }
 
 export function* noResponse(context: AssessmentContext, earlier: readonly Observation[]): Explanations {
-  const {
-    readings: { seeds, byAddress, mode },
-    topology,
-    adviceWriter,
-  } = context;
+  const { readings, topology, adviceWriter } = context;
+  const { seeds, byAddress, mode } = readings;
   if (!isUnread(context) || earlier.some(({ code }) => code === 'unchecked')) return;
   const problems = seeds.flatMap((seed) => byAddress.get(seed)?.problem ?? []);
   const subject =
@@ -65,11 +64,8 @@ export function* noResponse(context: AssessmentContext, earlier: readonly Observ
 }
 
 export function* unmonitoredNames(context: AssessmentContext): Explanations {
-  const {
-    readings: { names },
-    topology,
-    adviceWriter,
-  } = context;
+  const { readings, topology, adviceWriter } = context;
+  const { names } = readings;
   const unknown = names.filter((name) => !topology.groups.some((group) => group.name === name));
   if (isUnread(context) || topology.sentinels.length === 0 || (names.length > 0 && unknown.length === 0))
     return;
@@ -118,7 +114,6 @@ export function* silentSeeds({ readings: { seeds, byAddress }, topology }: Asses
 
 export function* masterDown(group: JudgedGroup, context: AssessmentContext): Explanations {
   const { adviceWriter } = context;
-
   const { master, replicas, verdict, cause } = group;
   if (cause === null) return;
   const stopped = [master, ...replicas].filter(({ isAlive }) => !isAlive);
@@ -145,7 +140,10 @@ function causesOfOutage(group: Group, { groups, topology }: AssessmentContext): 
   if (master.isAlive && lacksReplicas(master) && !demandsTooManyReplicas(master, replicas))
     return replicas
       .filter(({ isLinked, isAlive }) => isLinked !== true || !isAlive)
-      .map((each) => causedByInstance(each, 'broken-replication', 'passwords-differ'));
+      .map((each) => ({
+        ...causedByInstance(each, 'broken-replication', 'passwords-differ'),
+        setting: 'masterauth',
+      }));
   // Room for more clients would not end an outage that is caused by memory.
   if (master.response?.write?.code === 'OOM' && isOverloaded(master)) return [];
   if (causedByFaulty([master]).length > 0 || master.info.get('cluster_state') !== 'fail')
