@@ -40,12 +40,13 @@ function verdictOf(name) {
     fault,
     options,
     maxLost = 1_000_000,
+    maxRepeated = 1000,
     verdict: expected,
   } = CLIENTS[name];
   const [program, argument] = options === undefined ? ['client', name] : ['bullmq', JSON.stringify(options)];
   const command = `exec "${process.execPath}" test/bench/calibration/${program}.mjs '${argument}'`;
   const file = join(DIRECTORY, `${process.pid}.json`);
-  const limits = `--hold 8s --max-pause 60s --max-lost ${maxLost} --max-repeated 1000`;
+  const limits = `--hold 8s --max-pause 60s --max-lost ${maxLost} --max-repeated ${maxRepeated}`;
   const words = `compare --topology ${topology} --fault ${fault} --trials 1 ${limits}`.split(' ');
   rmSync(file, { force: true });
   const { status, stderr } = spawnSync('bin/vedette', [...words, '--json', file, '--exec', command], {

@@ -12,7 +12,7 @@ needs('posix', 'loopback-addresses');
 const PROGRAM = `
 const { Cluster, Redis } = require(${JSON.stringify(join(ROOT, 'node_modules', 'ioredis'))});
 const { env } = process;
-const { options, hasOneAddress, exits, retryMs = 50, reconnectsAt, subscribes, script, fills } = require('./habits.json');
+const { options, hasOneAddress, exits, retryMs = 50, reconnectsAt, subscribes, listens, script, fills } = require('./habits.json');
 const at = (list) => list.split(',').map((each) => ({ host: each.split(':')[0], port: each.split(':')[1] }));
 const common = {
   retryStrategy: () => retryMs,
@@ -33,6 +33,11 @@ const LUA = "return redis.call('SADD', KEYS[1], ARGV[1])";
     await subscriber.subscribe('news');
     await subscriber.unsubscribe();
     await (subscribes === 'and writes' ? subscriber : redis).set('seen', 1);
+  }
+  if (listens) {
+    const subscriber = redis.duplicate().on('error', () => {});
+    await subscriber.subscribe('news');
+    if (listens === 'and pings') setInterval(() => subscriber.ping().catch(() => {}), 1000);
   }
   const digest = script && (await redis.script('LOAD', LUA));
   const run = (n) => redis.evalsha(digest, 1, 'set', n).catch((error) => script === 'reloaded' && redis.eval(LUA, 1, 'set', n));
@@ -63,6 +68,15 @@ const CASES: readonly (readonly [Remedy, Cause, Setup, ...Setup[]])[] = [
     'stuck',
     { flags: '--topology guarded-sentinel --fault partition-master' },
     { habits: { options: IOREDIS } },
+  ],
+  [
+    'heartbeat',
+    'stuck',
+    {
+      flags: '--topology guarded-sentinel --fault partition-master',
+      habits: { options: IOREDIS, listens: 'only' },
+    },
+    { habits: { options: IOREDIS, listens: 'and pings' } },
   ],
   ['discovery', 'never-asked', { flags: KILL, habits: { hasOneAddress: true } }, { habits: {} }],
   [

@@ -73,6 +73,8 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     [['--topology', 'cluster', '--fault', 'sentinel-kill'], /does not apply.*has no sentinels/],
     [['--clients', '1'], /at least 2/],
     [['--from', '/nonexistent.json'], /no file/],
+    [['--from', 'results.json', '--topology', 'cluster'], /--from.*cannot be used with.*--topology/],
+    [['--from', 'results.json', '--config', 'redis.conf'], /--from.*cannot be used with.*--config/],
     [['--out', '/nonexistent/report.html'], /cannot be written/],
   ])('refuses %j', async (flags, text) => {
     const terminal = new ScriptedTerminal(false);

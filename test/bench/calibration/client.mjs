@@ -8,7 +8,7 @@ import { CLIENTS } from './clients.mjs';
 const { env } = process;
 const RETRY_MS = 100;
 
-/** A connection with one inline command at a time. Its replies are the lines that are not lengths. */
+/** A connection with one inline command at a time. Its replies are the lines that are not lengths. The command null only reads. */
 async function open(address) {
   const [host, port] = address.split(':');
   const socket = connect(Number(port), host);
@@ -24,7 +24,7 @@ async function open(address) {
     return items;
   };
   const call = (command, timeoutMs) => {
-    socket.write(`${command}\r\n`);
+    if (command !== null) socket.write(`${command}\r\n`);
     const expiry =
       timeoutMs === null ? [] : [sleep(timeoutMs).then(() => Promise.reject(new Error('timeout')))];
     return Promise.race([read(), ...expiry]);
@@ -40,12 +40,14 @@ async function lookUpMaster() {
 
 /** Returns a function that sends the part's command until it succeeds. */
 function senderOf({
+  first,
   command,
   timeoutMs = 1000,
   retryMs = RETRY_MS,
   finds = 'after errors',
   onError,
   closes,
+  channel,
 }) {
   let connection = null;
   return async (number) => {
@@ -55,8 +57,12 @@ function senderOf({
           connection.close();
           connection = null;
         }
-        connection ??= await open(finds === 'never' ? env.VEDETTE_MASTER : await lookUpMaster());
-        await connection.call(command.replace('#', number), timeoutMs);
+        if (connection === null) {
+          connection = await open(finds === 'never' ? env.VEDETTE_MASTER : await lookUpMaster());
+          if (channel !== undefined) await connection.call(`SUBSCRIBE ${channel}`, timeoutMs);
+        }
+        const text = number === 0 && first !== undefined ? first : command;
+        await connection.call(text?.replaceAll('#', number) ?? null, timeoutMs);
         if (!closes) return;
         connection.close();
         connection = null;
@@ -65,6 +71,7 @@ function senderOf({
         if (onError === 'exit') throw error;
         if (onError !== 'leave open') connection?.close();
         connection = null;
+        if (onError === 'skip') return;
         await (onError === 'give up' ? new Promise(() => undefined) : sleep(retryMs));
       }
     }

@@ -54,6 +54,8 @@ const DEFAULT_TRIALS = { builtIn: 10, program: 3, tellingFaults: 2, severalFault
 const DEFAULT_DOWN_AFTER_MS = 1000;
 const DEFAULT_HOLD_MS = 15_000;
 const LIMITS = ['maxPause', 'maxFailed', 'maxLost', 'maxRepeated'] as const;
+/** The options that have an effect with `--from`. */
+const OF_REPORTS = [...LIMITS, 'verbose', 'out', 'markdown', 'junit', 'json'];
 
 export function addCompareCommand(
   program: Command,
@@ -98,24 +100,19 @@ export async function completeSettings(platform: Platform, flags: CompareFlags):
 }
 
 function compareOptions(command: Command): Command {
-  return addSentinelConfigOptions(addConfigOption(command))
+  addSentinelConfigOptions(addConfigOption(command))
     .addOption(
       new Option(
         '--exec <command>',
         'your program as the client, with the addresses in its environment',
-      ).conflicts(['rate', 'clients', 'from']),
+      ).conflicts(['rate', 'clients']),
     )
     .option(
       '--hold <time>',
       'with --exec: the time that each connection gets to follow a failover (default: 15s)',
       millisecondsFrom(0),
     )
-    .addOption(
-      new Option(
-        '--check <command>',
-        'runs after each trial against the surviving data, and must exit with 0',
-      ).conflicts('from'),
-    )
+    .option('--check <command>', 'runs after each trial against the surviving data, and must exit with 0')
     .option(
       '--fault <names>',
       'one or more of the faults below, or standard (default: kill, restart and partition-master; standard with --exec; kill with --topology)',
@@ -179,8 +176,14 @@ function compareOptions(command: Command): Command {
     .option('--out <file>', 'write the report as a single HTML file')
     .option('--markdown <file>', "write the report as Markdown, for a CI job's summary")
     .option('--junit <file>', 'write the scorecard as JUnit XML')
-    .option('--json <file>', 'write the results as JSON')
-    .option('--from <file>', 'run no trials; report results that --json wrote')
+    .option('--json <file>', 'write the results as JSON');
+  const ofTrials = command.options
+    .map((each) => each.attributeName())
+    .filter((name) => !OF_REPORTS.includes(name));
+  return command
+    .addOption(
+      new Option('--from <file>', 'run no trials; report results that --json wrote').conflicts(ofTrials),
+    )
     .addHelpText('after', faultsHelp());
 }
 
@@ -221,6 +224,9 @@ export function settingsOf(flags: CompareFlags): Omit<CompareSettings, 'engines'
     flags.fault ??
     (hasShippedDefaults ? TELLING_FAULTS : topology === undefined ? STANDARD_FAULTS : ['kill']);
   const hasSeveral = faults.length > 1;
+  const isTest = [command, flags.check, ...LIMITS.map((name) => flags[name])].some(
+    (each) => each !== undefined,
+  );
   const trials = DEFAULT_TRIALS[hasSeveral ? 'severalFaults' : command === undefined ? 'builtIn' : 'program'];
   return {
     faults,
@@ -243,7 +249,8 @@ export function settingsOf(flags: CompareFlags): Omit<CompareSettings, 'engines'
         : (['guarded-sentinel', 'guarded-cluster'] as const)),
       ...(flags.durable || flags.tls || !canServe ? [] : (['serve'] as const)),
     ],
-    waitsForRejoin: !hasSeveral,
+    // Only a measurement saves this time, because a verdict must not depend on the other faults of the run.
+    waitsForRejoin: isTest || !hasSeveral,
     guards: flags.guards,
     masterName,
     check: flags.check,

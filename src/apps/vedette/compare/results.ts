@@ -113,6 +113,8 @@ export interface Evidence {
   readonly stuck: Stuck | null;
   /** Only with `--exec`: the work of a connection that was not used again in time, so that the trial cannot tell whether it follows. */
   readonly idle?: string;
+  /** Only with `--exec`: the work of such a connection that is taken to be a spare one of a pool, or to have finished. */
+  readonly spare?: string;
   /** Only with `--exec`: the program's usual time from one write to the next. */
   readonly intervalMs?: number;
   /** Only with `--exec`: the kinds of writes that the program sent before the fault, and never after it. */
@@ -123,7 +125,10 @@ export interface Evidence {
   readonly unchecked: Readonly<Partial<Record<Unchecked, number>>>;
   /** Writes that ran without a reply, and whose repetition would look like the program's next write. */
   readonly maybeRepeated: number;
+  /** The commands that ran twice, each with the start of its first key. */
   readonly repeatedCommand?: string;
+  /** Whether each second run was seen to change data. */
+  readonly hasRepeatChangedData?: boolean;
   /** Sentences about the lines of the user's files that have kept the servers from failing over or accepting writes. */
   readonly blockingLines: readonly string[];
 }

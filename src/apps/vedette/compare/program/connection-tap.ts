@@ -6,9 +6,10 @@
  */
 import { argumentsOf, CommandScanner } from '../../../../proxy/framing/command-scanner.js';
 import { isErrorReply, ReplyScanner, ReplyType } from '../../../../proxy/framing/reply-scanner.js';
-import { toLowerAscii } from '../../../../base/resp/ascii.js';
+import { toLowerAscii, toUpperAscii } from '../../../../base/resp/ascii.js';
+import { encodeCommand } from '../../../../base/resp/command-writer.js';
 import type { Tap } from '../../../topologies/fault-network.js';
-import { NO_REPLY, type Link, type Outcome } from '../trial/operations.js';
+import { activitiesOf, NO_REPLY, type Link, type Outcome, type PendingCommand } from '../trial/operations.js';
 import {
   hasChangedNothing,
   isIdempotent,
@@ -41,10 +42,15 @@ interface Pending {
   readonly write: Write | null;
   /** In RESP3 the reply to a subscription is a push. */
   readonly isSubscription: boolean;
+  /** Only for the tap's own reading of the count of changes: the list that gets the reply instead of the program. */
+  readonly counts?: number[];
 }
 
 const SUBSCRIPTION = /^[ps]?(un)?subscribe( |$)/;
-const CONFIRMATION = /^>\d+\r\n\$\d+\r\n[ps]?(un)?subscribe\r\n/;
+const CONFIRMATION = /^[>*]3\r\n\$\d+\r\n([ps]?)(un)?subscribe\r\n(?:\$\d+\r\n(.*))?/;
+const NO_WORK: Request = { command: '', unrepeatable: [], kind: null, key: null };
+const READ_CHANGE_COUNT = encodeCommand(['INFO', 'persistence']);
+const CHANGE_COUNT = /^rdb_changes_since_last_save:(\d+)/m;
 /** After these commands, a request may have no reply or several. The same holds after a subscription in RESP2. */
 const ENDS_PAIRING = /^(monitor|p?sync|client reply)( |$)/;
 const LOOK_UP = /^(sentinel (get-\w+-addr-by-name|masters?|primary|primaries)|cluster (slots|shards|nodes))$/;
@@ -58,11 +64,12 @@ const READ_REPLY_BYTES = 64;
 export class ConnectionTap implements Tap {
   private readonly commands = new RespSplitter(new CommandScanner());
   private readonly replies = new RespSplitter(new ReplyScanner());
-  private pending: Pending[] = [];
+  private readonly pending: Pending[] = [];
   /** The reply to the first pending write, and the pushes behind it. */
   private held: Buffer[] = [];
   /** The commands since MULTI; null outside a transaction. */
   private queued: Request[] | null = null;
+  private readonly subscriptions = new Map<string, PendingCommand>();
   private database = 0;
   private library = { name: '', version: '' };
   private hasPushes = false;
@@ -83,42 +90,45 @@ export class ConnectionTap implements Tap {
 
   fromClient(bytes: Buffer): Buffer {
     const { frames, invalid } = this.commands.feed(bytes);
-    return Buffer.concat([...frames.flatMap((frame) => [frame, ...this.markerAfter(frame)]), invalid]);
+    return Buffer.concat([...frames.flatMap((frame) => this.handleCommand(frame)), invalid]);
   }
 
   toClient(bytes: Buffer): Buffer {
-    if (this.closedMs !== null) return Buffer.concat([...this.held.splice(0), bytes]);
     const { frames, invalid } = this.replies.feed(bytes);
     return Buffer.concat([...frames.flatMap((frame) => this.handleReply(this.translated(frame))), invalid]);
   }
 
   close(): void {
     this.failPending(Infinity);
-    this.pending = [];
     this.closedMs ??= this.traffic.source.nowMs();
   }
 
   get link(): Link {
     const { id, openedMs, closedMs, hasWorked } = this;
-    const pending = this.pending.flatMap(
-      ({ request: { kind, command, key, isBlocking = false }, shard, sentMs }) =>
-        kind === null ? [] : { kind, command, keyPrefix: prefixOf(key), isBlocking, shard, sentMs },
-    );
+    const pending = [...this.subscriptions.values()];
+    for (const { request, shard, sentMs } of closedMs === null ? this.pending : []) {
+      const { kind, command, key, isBlocking = false } = request;
+      if (kind !== null) pending.push({ kind, command, keyPrefix: prefixOf(key), isBlocking, shard, sentMs });
+    }
     return { ...this.endpoint, id, openedMs, closedMs, hasWorked, pending };
   }
 
   /** Counts the commands that were sent before this time and have no reply as failed. */
   failPending(beforeMs: number): void {
+    if (this.closedMs !== null) return;
     const outcome = { kind: 'failed', error: NO_REPLY, server: this.endpoint.server } as const;
-    for (const each of this.pending) if (each.sentMs < beforeMs) this.finish(each, outcome);
+    for (const each of this.pending.filter(({ sentMs }) => sentMs < beforeMs)) {
+      if (each.write?.digest) this.traffic.unanswered.add(each.write.digest);
+      this.finish(each, outcome);
+    }
   }
 
-  /** Records a command. Returns the marker to send after it, if it needs one. */
-  private markerAfter(frame: Buffer): Buffer[] {
+  /** Records a command. Returns it with the commands that the tap adds. */
+  private handleCommand(frame: Buffer): Buffer[] {
     const { traffic, database } = this;
     const { source } = traffic;
     const args = argumentsOf(frame, READ_ARGUMENTS);
-    if (args.length === 0) return [];
+    if (args.length === 0) return [frame];
     const start = toLowerAscii(args.slice(0, 2).join(' ').slice(0, READ_REPLY_BYTES));
     const isSubscription = SUBSCRIPTION.test(start);
     if (ENDS_PAIRING.test(start) || (isSubscription && !this.hasPushes)) this.isPaired = false;
@@ -130,26 +140,46 @@ export class ConnectionTap implements Tap {
     this.hasWorked ||= kind !== null;
     if (!this.isPaired) {
       if (kind === 'write') traffic.unpairedWrites++;
-      return [];
+      return [frame];
     }
     const shard = this.endpoint.shard ?? (key === null ? null : source.shardOf(key));
     const digest = unrepeatable.length === 0 ? null : source.digestOf(Buffer.concat(unrepeatable));
-    const write = kind === 'write' ? traffic.beginWrite({ shard, database, command, digest }) : null;
-    this.pending.push({ args, request, shard, sentMs: source.nowMs(), write, isSubscription });
-    if (write === null || shard === null) return [];
-    const words = ['SETBIT', traffic.markerKeys[shard], String(write.number), '1'];
-    return [
-      Buffer.from(`*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`),
-    ];
+    const activity = activitiesOf({ command, keyPrefix: prefixOf(key) }).at(-1)!;
+    const write = kind === 'write' ? traffic.beginWrite({ shard, database, activity, digest }) : null;
+    const pending = { args, request, shard, sentMs: source.nowMs(), write, isSubscription };
+    this.pending.push(pending);
+    if (write === null || shard === null) return [frame];
+    const marker = encodeCommand(['SETBIT', traffic.markerKeys[shard], String(write.number), '1']);
+    // A command before EXEC would join the transaction, and a proxy of several shards may ask another server.
+    if (!traffic.unanswered.has(digest) || start === 'exec' || this.endpoint.shard === null)
+      return [frame, marker];
+    const reading = { ...pending, request: NO_WORK, write: null, counts: write.changeCounts };
+    this.pending.splice(-1, 1, reading, pending, reading);
+    return [READ_CHANGE_COUNT, frame, marker, READ_CHANGE_COUNT];
+  }
+
+  /** Returns whether the reply confirms the start or the end of a subscription. */
+  private recordSubscription(reply: Buffer): boolean {
+    if (!CONFIRMATION.test(startOf(reply))) return false;
+    const [, family, isEnd, channel = ''] = CONFIRMATION.exec(reply.latin1Slice())!;
+    const { server, shard } = this.endpoint;
+    const [command, sentMs] = [`${toUpperAscii(family)}SUBSCRIBE`, this.traffic.source.nowMs()];
+    const work = { kind: 'subscribe', command, keyPrefix: prefixOf(channel), shard } as const;
+    if (isEnd) this.subscriptions.delete(`${family} ${channel}`);
+    else if (server !== 'sentinel' && this.closedMs === null) {
+      this.hasWorked = true;
+      this.subscriptions.set(`${family} ${channel}`, { ...work, sentMs, isBlocking: true });
+      const outcome = { kind: 'acknowledged', server, isStale: false } as const;
+      this.traffic.finish({ ...work, number: 0, connection: this.id, dueMs: sentMs, outcome });
+    }
+    return true;
   }
 
   private recordLibrary([, , field = '', value = '']: readonly string[]): void {
     const text = value.slice(0, READ_REPLY_BYTES);
     this.library = { ...this.library, [toLowerAscii(field) === 'lib-name' ? 'name' : 'version']: text };
-    if (this.library.name !== '' && this.library.version !== '')
-      this.traffic.libraries.set(this.library.name, this.library);
-    else if (this.library.name !== '' && !this.traffic.libraries.has(text))
-      this.traffic.libraries.set(text, this.library);
+    const [{ name, version }, { libraries }] = [this.library, this.traffic];
+    if (name !== '' && (version !== '' || !libraries.has(name))) libraries.set(name, this.library);
   }
 
   /** A transaction counts as one operation, which is recorded at its EXEC. */
@@ -162,11 +192,8 @@ export class ConnectionTap implements Tap {
     const bytes = /^eval(sha)?$/.test(name)
       ? Buffer.from([command, ...argumentsOf(frame).slice(2)].join('\0'), 'latin1')
       : frame;
-    const request = {
-      command,
-      unrepeatable: fact.kind === 'write' && !isIdempotent(args) ? [bytes] : [],
-      ...fact,
-    };
+    const unrepeatable = fact.kind === 'write' && !isIdempotent(args) ? [bytes] : [];
+    const request = { command, unrepeatable, ...fact };
     if (name === 'select') this.database = Number(args[1]) || 0;
     else if (name === 'reset') this.database = 0;
     if (queued === null) {
@@ -176,7 +203,7 @@ export class ConnectionTap implements Tap {
     if (name === 'exec' || name === 'discard' || name === 'reset') this.queued = null;
     else queued.push(request);
     const main = queued.find(({ kind }) => kind === 'write') ?? queued.find(({ kind }) => kind !== null);
-    if (name !== 'exec' || main === undefined) return { command, unrepeatable: [], kind: null, key: null };
+    if (name !== 'exec' || main === undefined) return { ...NO_WORK, command };
     return { ...main, unrepeatable: queued.flatMap(({ unrepeatable }) => unrepeatable) };
   }
 
@@ -197,9 +224,15 @@ export class ConnectionTap implements Tap {
     const [first] = this.pending;
     const type: ReplyType = reply[0];
     if (type === ReplyType.Push) {
-      if (first?.isSubscription === true && CONFIRMATION.test(startOf(reply))) this.pending.shift();
+      if (this.recordSubscription(reply) && first?.isSubscription === true) this.pending.shift();
       if (this.held.length === 0) return [reply];
       this.held.push(reply);
+      return [];
+    }
+    if (first === undefined) this.recordSubscription(reply);
+    if (first?.counts !== undefined) {
+      this.pending.shift();
+      first.counts.push(Number(CHANGE_COUNT.exec(reply.latin1Slice())?.[1]));
       return [];
     }
     if (first?.write && first.shard !== null) {
@@ -215,6 +248,8 @@ export class ConnectionTap implements Tap {
   }
 
   private recordReply(pending: Pending | undefined, reply: Buffer): void {
+    // The program does not get a reply that comes after the close.
+    if (this.closedMs !== null) return;
     const { traffic } = this;
     const { server, shard } = this.endpoint;
     const error = isErrorReply(reply) ? codeOf(reply) : null;
@@ -226,12 +261,10 @@ export class ConnectionTap implements Tap {
     if (write !== null) write.reply = error === null ? 'success' : 'error';
     if (error !== null) {
       if (name === 'hello') this.hasPushes = false;
-      return this.finish(pending, {
-        kind: REDIRECTIONS.includes(error) ? 'redirected' : 'failed',
-        error,
-        server,
-      });
+      const kind = REDIRECTIONS.includes(error) ? 'redirected' : 'failed';
+      return this.finish(pending, { kind, error, server });
     }
+    if (write?.digest) traffic.unanswered.delete(write.digest);
     if (name === 'flushall' || name === 'swapdb' || name === 'flushdb')
       traffic.forget(shard, name === 'flushdb' ? (write?.database ?? null) : null);
     else if (write !== null) write.mayBeLost = !hasChangedNothing(args, reply);
@@ -239,17 +272,9 @@ export class ConnectionTap implements Tap {
   }
 
   private finish({ request: { kind, command, key }, write, shard, sentMs }: Pending, outcome: Outcome): void {
-    if (kind !== null)
-      this.traffic.finish({
-        kind,
-        number: write?.number ?? 0,
-        shard,
-        command,
-        keyPrefix: prefixOf(key),
-        connection: this.id,
-        dueMs: sentMs,
-        outcome,
-      });
+    if (kind === null) return;
+    const work = { kind, command, keyPrefix: prefixOf(key), shard };
+    this.traffic.finish({ ...work, number: write?.number ?? 0, connection: this.id, dueMs: sentMs, outcome });
   }
 }
 

@@ -11,8 +11,7 @@ import { topologyOf } from '../settings.js';
 import { MAJORITY_SIDE, HARNESS_SIDE } from '../trial/faults.js';
 import type { Load, OpenLoad, TrialContext } from '../trial/load.js';
 import type { LoadReport } from '../trial/observation.js';
-import { PROXY, writtenTo, type Operation } from '../trial/operations.js';
-import type { Connections } from '../trial/recovery.js';
+import { PROXY, writtenTo, type Connections, type Operation } from '../trial/operations.js';
 import { serverName } from '../trial/trial-topology.js';
 import { CommandMetadata } from './command-metadata.js';
 import { ConnectionTap, type Endpoint } from './connection-tap.js';
@@ -37,6 +36,7 @@ export function programLoads(): OpenLoad {
 
 class ProgramLoad implements Load {
   readonly clientCount = 1;
+  readonly holdMs: number;
   /** A proxy is a sidecar, so it is cut off with the program. */
   readonly strandedClients = [MAJORITY_SIDE, HARNESS_SIDE];
   private readonly traffic: RecordedTraffic;
@@ -50,8 +50,9 @@ class ProgramLoad implements Load {
     private readonly context: TrialContext,
     private readonly startsMs: number[],
   ) {
-    const { platform, subject } = context;
+    const { platform, subject, settings } = context;
     const { network } = subject.topology;
+    this.holdMs = settings.holdMs!;
     this.network = network ?? new FaultNetwork(platform);
     this.ports = new ForwardedPorts(platform, this.network);
     this.traffic = new RecordedTraffic({
@@ -65,10 +66,6 @@ class ProgramLoad implements Load {
 
   get operations(): readonly Operation[] {
     return this.traffic.operations;
-  }
-
-  get holdMs(): number {
-    return this.context.settings.holdMs!;
   }
 
   get hasEnded(): boolean {

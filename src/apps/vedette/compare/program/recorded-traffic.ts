@@ -5,7 +5,7 @@
  * its own number in a key of the same shard. A server replicates and logs the two together, so the write is lost if its bit is.
  */
 import type { Library } from '../results.js';
-import type { MasterLookup, Operation } from '../trial/operations.js';
+import type { Connections, Operation } from '../trial/operations.js';
 
 export const MARKER_PREFIX = 'vedette:acknowledged:';
 
@@ -14,13 +14,16 @@ export interface Write {
   /** The shard of the write; null if it is unknown, in which case the write has no marker. */
   readonly shard: number | null;
   readonly database: number;
-  readonly command: string;
+  /** The command, and the start of its first key. */
+  readonly activity: string;
   /** Equal for writes with the same bytes; null if running this write twice is harmless. */
   readonly digest: string | null;
   /** The kind of reply that the program has got; null without one. */
   reply: 'success' | 'error' | null;
   /** Whether the program got a success reply for the write, and the write may have changed data. */
   mayBeLost: boolean;
+  /** Only if it repeats a write without a reply: the server's counts of changes before it and after its marker. */
+  readonly changeCounts: number[];
   /** Whether the server has acknowledged the marker too. */
   isMarked: boolean;
 }
@@ -38,6 +41,8 @@ export interface TrafficSource {
 export class RecordedTraffic {
   readonly operations: Operation[] = [];
   readonly writes: Write[] = [];
+  /** The digests of the writes that have got no reply, and have not succeeded since. */
+  readonly unanswered = new Set<string | null>();
   readonly errorReplies = new Map<string, number>();
   /** The key with the markers of each shard. */
   readonly markerKeys: readonly string[];
@@ -45,7 +50,7 @@ export class RecordedTraffic {
   unpairedWrites = 0;
   /** The number of connections so far. */
   connectionCount = 0;
-  readonly lookUps: MasterLookup[] = [];
+  readonly lookUps: Connections['lookUps'] = [];
   readonly libraries = new Map<string, Library>();
   private isStopped = false;
 
@@ -56,10 +61,10 @@ export class RecordedTraffic {
     });
   }
 
-  beginWrite(sent: Pick<Write, 'shard' | 'database' | 'command' | 'digest'>): Write {
-    const write = { number: this.writes.length, reply: null, mayBeLost: false, isMarked: false, ...sent };
-    this.writes.push(write);
-    return write;
+  beginWrite(sent: Pick<Write, 'shard' | 'database' | 'activity' | 'digest'>): Write {
+    const number = this.writes.length;
+    this.writes.push({ number, reply: null, mayBeLost: false, isMarked: false, changeCounts: [], ...sent });
+    return this.writes[number];
   }
 
   finish(operation: Omit<Operation, 'client' | 'endMs'>): void {

@@ -1,4 +1,5 @@
 /** Reads the markers of the program's writes from the masters, and finds the writes that were lost or ran twice. */
+import { listed } from '../../../../base/text/format.js';
 import { infoFields } from '../../../../client/info.js';
 import type { Roles } from '../../../topologies/control/roles.js';
 import type { Unchecked } from '../results.js';
@@ -81,20 +82,30 @@ function reasonUnchecked(
 }
 
 /**
- * A write ran twice if it survived without a reply, and so did a later one with the same bytes. That proves nothing if the program
- * sends these bytes routinely, as in a loop of INCR, which shows in more than one acknowledgement.
+ * A write ran twice if it survived without a reply, and so did a later one with the same bytes, unless that one is known to have changed
+ * nothing. It proves nothing if the program sends these bytes routinely, as in a loop of INCR, which shows in more than one acknowledgement.
  */
 function repeatsAmong(writes: readonly Write[], survivors: ReadonlySet<Write>): LoadReport['repeats'] {
   const comparable = writes.filter(({ digest, reply }) => digest !== null && reply !== 'error');
-  let [count, possible] = [0, 0];
-  let command: string | undefined;
+  const repeated: Write[] = [];
+  let possible = 0;
   for (const group of Map.groupBy(comparable, ({ digest }) => digest).values()) {
-    const runs = group.filter((write) => survivors.has(write));
+    const runs = group.filter(
+      (write) => survivors.has(write) && (hasChanged(write) ?? (write.reply === null || write.mayBeLost)),
+    );
     const repeats = runs.slice(0, -1).filter(({ reply }) => reply === null).length;
     if (group.slice(0, -1).some(({ reply }) => reply === 'success')) possible += repeats;
-    else if (repeats > 0) [count, command] = [count + 1, group[0].command];
+    else if (repeats > 0) repeated.push(runs.at(-1)!);
   }
-  return { count, possible, command };
+  if (repeated.length === 0) return { count: 0, possible };
+  const command = listed([...new Set(repeated.map(({ activity }) => activity))]);
+  const hasChangedData = repeated.every(hasChanged);
+  return { count: repeated.length, possible, command, hasChangedData };
+}
+
+/** Undefined if that was not measured. The marker is one change, and those of other clients can only make the write count. */
+function hasChanged({ changeCounts: [before, after] }: Write): boolean | undefined {
+  return after > before ? after > before + 1 : undefined;
 }
 
 function hasBit(bitmap: string, number: number): boolean {

@@ -150,11 +150,8 @@ export function ratesOf(
 ): { x: number; y: number }[] {
   const size = stepMs / bucketMs;
   const rates = [];
-  for (
-    let at = Math.max(0, (-BEFORE_FAULT_MS - fromMs) / bucketMs);
-    at + size < acknowledged.length;
-    at += size
-  )
+  const first = Math.max(0, (-BEFORE_FAULT_MS - fromMs) / bucketMs);
+  for (let at = first; at + size < acknowledged.length; at += size)
     rates.push({
       x: (fromMs + at * bucketMs + stepMs / 2) / 1000,
       y: (sum(acknowledged.slice(at, at + size)) * 1000) / stepMs,

@@ -64,8 +64,12 @@ function scorecardHtml({ topologies, rows }: Report): string {
     ({ fault, description, cells }) =>
       `<tr><th scope="row"><b>${escape(fault)}</b> <span class="quiet">${escape(description)}</span></th>${cells.map(cellHtml).join('')}</tr>`,
   );
-  return `<table class="scorecard" style="--columns: ${Math.min(topologies.length, 3)}">
-<thead><tr><td></td>${topologies.map((name) => `<th scope="col">${escape(name)}</th>`).join('')}</tr></thead>
+  return tableHtml('scorecard', topologies, body);
+}
+
+function tableHtml(className: string, headings: readonly string[], body: readonly string[]): string {
+  return `<table class="${className}" style="--columns: ${Math.min(headings.length, 3)}">
+<thead><tr><td></td>${headings.map((name) => `<th scope="col">${escape(name)}</th>`).join('')}</tr></thead>
 <tbody>
 ${body.join('\n')}
 </tbody>
@@ -107,12 +111,7 @@ function faultHtml({ fault, description, measured }: Row, charts: readonly Repor
 ${figures.join('\n')}
 <details><summary>All figures</summary>
 <p class="quiet">${TABLE_CAPTION}</p>
-<table class="figures" style="--columns: ${Math.min(headings.length, 3)}">
-<thead><tr><td></td>${headings.map((name) => `<th scope="col">${escape(name)}</th>`).join('')}</tr></thead>
-<tbody>
-${body.join('\n')}
-</tbody>
-</table>
+${tableHtml('figures', headings, body)}
 </details>`;
 }
 

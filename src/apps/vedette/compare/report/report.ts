@@ -57,7 +57,7 @@ export const STATUS_LABELS: Readonly<Record<Cell['status'], string>> = {
 
 const SHOWN_OUTPUT_LINES = 12;
 const NOT_OBSERVED =
-  "Only the program's connections are observed: not its own errors and retries, refused connections, stale reads or subscribers.";
+  "Only the program's connections are observed: not its own errors and retries, refused connections, stale reads or single missed messages.";
 
 export function reportOf(results: CompareResults): Report {
   const scorecard = scorecardOf(results);

@@ -3,8 +3,7 @@ import type { Party } from '../../../../base/platform/embedded/index.js';
 import type { Platform } from '../../../../base/platform/platform.js';
 import type { Column, CompareSettings, Fault } from '../settings.js';
 import type { LoadReport } from './observation.js';
-import type { Operation } from './operations.js';
-import type { Connections } from './recovery.js';
+import type { Connections, Operation } from './operations.js';
 import type { TrialTopology } from './trial-topology.js';
 
 export interface Load {

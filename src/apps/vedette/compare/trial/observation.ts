@@ -2,8 +2,7 @@
 import type { Step } from '../../../../operations/monitoring/history/failovers.js';
 import type { CheckResult, Evidence, ProgramResult } from '../results.js';
 import type { Fault, Mode } from '../settings.js';
-import type { Operation } from './operations.js';
-import type { Lag } from './recovery.js';
+import type { Lag, Operation } from './operations.js';
 
 export interface Observation extends LoadReport {
   readonly mode: Mode;
@@ -38,7 +37,12 @@ export interface LoadReport extends Pick<Evidence, 'unchecked'> {
   readonly lostWrites: readonly number[];
   /** Numbers of writes without a reply that a read returned, but that are missing after the recovery. */
   readonly vanishedWrites?: readonly number[];
-  readonly repeats: { readonly count: number; readonly command?: string; readonly possible?: number };
+  readonly repeats: Readonly<{
+    count: number;
+    command?: string;
+    possible?: number;
+    hasChangedData?: boolean;
+  }>;
   /** The clients that the times are about, if the fault divides the clients. Default: all. */
   readonly measuredClients?: ReadonlySet<number>;
   /** Acknowledged writes per second at full speed before the fault. */

@@ -1,11 +1,12 @@
 /** The operations of the clients with their outcomes. Times are monotonic milliseconds. */
+import type { Stuck } from '../results.js';
 
 export { PROXY } from '../../../topologies/clients/proxy-client.js';
 /** The error of a command whose connection was closed before the reply, or that was still waiting at the end. */
 export const NO_REPLY = 'NO_REPLY';
 
 export interface Operation {
-  readonly kind: 'write' | 'read' | 'publish';
+  readonly kind: 'write' | 'read' | 'publish' | 'subscribe';
   /** Number of the write; for a read, number of the write that it looks for. */
   readonly number: number;
   /** The index of the shard that has its key; null if that is not known. */
@@ -57,14 +58,31 @@ export interface Link {
   readonly closedMs: number | null;
   /** Whether it has had any operation. */
   readonly hasWorked: boolean;
-  /** The operations that wait for their reply. */
+  /** Its subscriptions, also after its end, and the operations that wait for their reply. */
   readonly pending: readonly PendingCommand[];
 }
 
-/** A request to a sentinel for the master, or to a node for the slots. */
-export interface MasterLookup {
-  readonly server: string;
-  readonly atMs: number;
+/** A part of the program that has not been seen to follow. Without `stuck` or `idle` it is only worth waiting for. */
+export interface Lag {
+  /** The time of the first attempt, from which the client's time counts. */
+  readonly sinceMs: number;
+  /** What the clients are seen to do instead of following. */
+  readonly stuck?: Stuck;
+  /** The work of a connection that has not been used again, so that the trial cannot tell whether it follows. */
+  readonly idle?: string;
+  /** The work of such a connection if its pool has followed, or if the program had closed it before the fault. */
+  readonly spare?: string;
+}
+
+/** What the relays see of the user's program. */
+export interface Connections {
+  readonly links: readonly Link[];
+  /** Its requests to a sentinel for the master, or to a node for the slots. */
+  readonly lookUps: { readonly server: string; readonly atMs: number }[];
+}
+
+export function stuckInPart(sinceMs: number, state: Stuck['state'], detail: string): Lag {
+  return { sinceMs, stuck: { state, detail, isPartial: true } };
 }
 
 /** Null unless the operation is an acknowledged write. */
@@ -87,7 +105,7 @@ export function activitiesOf({ command, keyPrefix }: Work): string[] {
 
 /** What a program did before the fault. */
 export class Routine {
-  /** The activities of its acknowledged writes and messages. */
+  /** The activities of its acknowledged operations. */
   readonly activities: readonly string[];
   /**
    * Those that it has kept up all through the last second. Each is expected again, because a consumer that keeps polling would otherwise
@@ -101,7 +119,7 @@ export class Routine {
       ({ outcome, endMs }) => outcome.kind === 'acknowledged' && endMs <= faultMs,
     );
     for (const { command, keyPrefix } of before) this.prefixes.getOrInsert(command, new Set()).add(keyPrefix);
-    const sent = before.filter(({ kind, command }) => kind !== 'read' && command !== undefined);
+    const sent = before.filter(({ command }) => command !== undefined);
     const byActivity = Map.groupBy(sent, (each) => this.activityOf(each));
     this.activities = [...byActivity.keys()];
     this.regular = this.activities.filter((activity) => {

@@ -14,15 +14,15 @@ import {
 } from '../../../topologies/imported/config-line-diagnosis.js';
 import { VolatileDisk } from '../../../topologies/volatile-disk.js';
 import { electionRetryMs } from '../expected-outage.js';
-import { needsFailover, timeoutMsOf } from '../settings.js';
+import { needsFailover, timeoutMsOf, type Fault } from '../settings.js';
 import { promotedMsOf, promotionsOf } from '../verdict/failover-phases.js';
 import { hasUnsyncedWrites } from './configuration.js';
 import { endFault, injectFault, LASTING_TIMEOUTS, needsNetwork } from './faults.js';
 import { unlessInterrupted } from './interruption.js';
 import type { Load, OpenLoad, TrialContext } from './load.js';
 import type { Observation, TimedEvent } from './observation.js';
-import { writtenTo } from './operations.js';
-import { Recovery, type Lag } from './recovery.js';
+import { writtenTo, type Lag } from './operations.js';
+import { Recovery, type Disruption } from './recovery.js';
 import { serverName, startTrialTopology } from './trial-topology.js';
 import { runUserCheck } from './user-check-command.js';
 
@@ -45,6 +45,12 @@ const RECOVERY_INTERVAL_MS = 100;
 const MAX_HOLDS = 4;
 /** The members' roles are polled rarely enough not to slow the failover down. */
 const ROLES_INTERVAL_MS = 500;
+const FORMER_STATES: Partial<Record<Fault, Disruption['formerState']>> = {
+  kill: 'dead',
+  'sentinel-kill': 'dead',
+  manual: 'connected',
+  restart: 'connected',
+};
 
 /** A trial whose fault did not happen as intended. It says nothing, and is repeated. */
 export class UnprovenFault extends Error {
@@ -139,18 +145,25 @@ class RunningTrial {
       fault === 'restart' ? { tookMs: master.respondedAtMs! - faultMs, timeoutMs, hasGuards } : undefined;
     const failoverMs = fault === 'power' ? null : await this.waitForFailover(faultMs);
     // The return of the former master would hide a client that does not follow the failover.
-    let lag =
-      failoverMs === null ? null : await this.waitForClients(faultMs, failoverMs, this.faulted.address);
+    const recovery = failoverMs === null ? null : this.recoveryOf(faultMs, failoverMs, this.faulted.address);
+    let lag = recovery && (await this.waitForClients(recovery));
     if (failoverMs !== null) await delay(platform.timers, AFTER_FAILOVER_MS);
     const repairMs = this.nowMs();
     await this.explain('writes');
     await endFault(faults);
     const rejoinedMs = await this.waitForRejoin(failoverMs);
     if (failoverMs === null && !needsFailover(fault))
-      lag = await this.waitForClients(faultMs, restart === undefined ? repairMs : injectedMs, null);
+      lag = await this.waitForClients(
+        this.recoveryOf(faultMs, restart === undefined ? repairMs : injectedMs, null),
+      );
     // After a failover without a wait for the former master, the clients have already written again.
     if (failoverMs === null ? lag?.stuck === undefined : settings.waitsForRejoin || rejoinedMs !== null)
       await this.waitForWrites();
+    if (recovery !== null && lag?.stuck === undefined && load.connections !== undefined) {
+      recovery.repair(repairMs);
+      const later = await this.waitForClients(recovery, repairMs);
+      if (lag === null || later?.stuck !== undefined) lag = later;
+    }
     const { stallMs } = this;
     const report = await load.finish();
     observer.stop();
@@ -210,19 +223,22 @@ class RunningTrial {
     return within(FAILOVER_LIMIT_MS + REPEATED_ELECTIONS * electionRetryMs(column.mode, timeoutMs));
   }
 
-  /** Waits until the clients have recovered, or until the time of one that lags is up. Resolves with that lag. */
-  private async waitForClients(faultMs: number, fromMs: number, former: string | null): Promise<Lag | null> {
-    const { load } = this;
+  private recoveryOf(faultMs: number, fromMs: number, former: string | null): Recovery {
     const { fault, column } = this.context;
-    const recovery = new Recovery(load.operations, {
+    return new Recovery(this.load.operations, {
       shard: this.faulted.shard,
       faultMs,
       fromMs,
+      holdMs: this.load.holdMs,
       former,
-      isFormerConnected: fault === 'manual' || fault === 'restart',
+      formerState: FORMER_STATES[fault] ?? 'cut-off',
       isCluster: column.mode === 'cluster',
     });
-    const startMs = this.nowMs();
+  }
+
+  /** Waits until the clients have recovered, or until the time of one that lags is up. Resolves with that lag. */
+  private async waitForClients(recovery: Recovery, startMs = this.nowMs()): Promise<Lag | null> {
+    const { load } = this;
     let lag: Lag | null = null;
     const isOver = (): boolean => {
       lag = recovery.lagAt(this.nowMs(), load.connections?.());

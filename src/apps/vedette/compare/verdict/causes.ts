@@ -1,5 +1,5 @@
 /** The causes of failures and their remedies. test/integration/compare-remedies.test.ts applies each remedy. Backticks enclose code. Pure. */
-import type { ColumnResults, TrialResult } from '../results.js';
+import type { ColumnResults, Stuck, TrialResult } from '../results.js';
 import { isDurable, needsFailover } from '../settings.js';
 import { formatSettings, measuredAs } from './client-settings.js';
 
@@ -29,6 +29,8 @@ export type Cause = keyof typeof CAUSES;
 export const REMEDIES = {
   timeout:
     'Give every connection a read timeout, and let the client ask for the master again after it. A connect timeout does not help, because a silent master closes no connection.',
+  heartbeat:
+    'Let each subscriber send `PING` every second, and give its connection a read timeout. A subscriber that only listens cannot tell a silent master from a quiet channel.',
   discovery:
     'Use a client for Sentinel or Cluster, which asks for the master again after each failed connection or error. Give it the addresses of several sentinels or nodes, not only that of the master.',
   proxy:
@@ -52,16 +54,22 @@ export const REMEDIES = {
 } as const;
 export type Remedy = keyof typeof REMEDIES;
 
-const CLIENT_REMEDIES: readonly Remedy[] = ['timeout', 'discovery', 'retry-delay'];
+const CLIENT_REMEDIES: readonly Remedy[] = ['timeout', 'heartbeat', 'discovery', 'retry-delay'];
+
+export function isSubscriber({ detail = '' }: Stuck): boolean {
+  return /^[PS]?SUBSCRIBE$/.test(detail);
+}
 
 /** Returns the remedies as sentences, the most specific one first. Empty for a cause that only the user can investigate. */
 export function remediesOf(cause: Cause, column: ColumnResults, trial: TrialResult): string[] {
   const remedies = chooseRemedies(cause, column, trial);
   // The built-in clients cannot be changed.
   const clientRemedies = trial.program === undefined ? CLIENT_REMEDIES : [];
-  // A client that knows one address has no use for the settings of a library's Sentinel or Cluster client.
+  // A client that knows one address, or that gets replies, has no use for the timeouts of a library's Sentinel or Cluster client.
   const isAboutClient =
-    cause !== 'never-asked' && remedies.some((remedy) => CLIENT_REMEDIES.includes(remedy));
+    cause !== 'never-asked' &&
+    cause !== 'former-master' &&
+    remedies.some((remedy) => CLIENT_REMEDIES.includes(remedy));
   return [
     ...(isAboutClient ? librarySettingsOf(column, trial) : []),
     ...remedies.filter((remedy) => !clientRemedies.includes(remedy)).map((remedy) => REMEDIES[remedy]),
@@ -78,8 +86,12 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
   const isIsolated = fault === 'split-brain' || fault === 'partition-master';
   switch (cause) {
     case 'stuck':
-      if (stuck?.state === 'waiting') return ['timeout', ...proxy];
-      return [stuck === null || stuck.isPartial ? 'reconnect' : 'discovery', ...proxy];
+      if (stuck?.state === 'waiting') return [isSubscriber(stuck) ? 'heartbeat' : 'timeout', ...proxy];
+      return [
+        ...when(stuck === null || stuck.isPartial === true, 'reconnect'),
+        ...when(stuck !== null, 'discovery'),
+        ...proxy,
+      ];
     case 'never-asked':
       return ['discovery', ...proxy];
     case 'former-master':

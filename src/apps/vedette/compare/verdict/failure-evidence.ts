@@ -27,11 +27,13 @@ export function evidenceOf(seen: Observation, promotions: readonly Promotion[]):
     // Without a failover, a client that never writes again has no pause, which says the same.
     stuck: seen.failoverMs !== null || lag?.stuck?.isPartial ? (lag?.stuck ?? null) : null,
     idle: lag?.idle,
+    spare: lag?.spare,
     ...(seen.program === undefined ? {} : writePatternOf(seen, affected)),
     lost: lossesOf(seen, promotions),
     unchecked: seen.unchecked,
     maybeRepeated: repeats.possible ?? 0,
     repeatedCommand: repeats.command,
+    hasRepeatChangedData: repeats.hasChangedData,
     blockingLines: seen.blockingLines,
   };
 }

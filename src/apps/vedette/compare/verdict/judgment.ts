@@ -4,7 +4,7 @@ import { counted, listed } from '../../../../base/text/format.js';
 import { formatSeconds, tally, uncheckedIn } from '../topology-statistics.js';
 import type { ColumnResults, Loss, Stuck, TrialResult, Unchecked } from '../results.js';
 import { needsFailover, type Limits } from '../settings.js';
-import { remediesOf, type Cause } from './causes.js';
+import { isSubscriber, remediesOf, type Cause } from './causes.js';
 
 export interface Finding {
   readonly cause: Cause;
@@ -138,14 +138,15 @@ function outagesOf(trial: TrialResult, { fault }: ColumnResults): Failure[] {
   return failures;
 }
 
-function describeStuck({ state, detail, isPartial }: Stuck, end: string): string {
+function describeStuck(stuck: Stuck, end: string): string {
+  const { state, detail, isPartial } = stuck;
   const subject = isPartial ? 'Other commands succeeded again, but one connection' : 'The client';
   switch (state) {
     case 'waiting':
-      return `${subject} was still waiting for the reply to ${detail} when ${end}.`;
+      return `${subject} was still ${isSubscriber(stuck) ? 'subscribed at the former master' : `waiting for the reply to ${detail}`} when ${end}.`;
     case 'former-master':
       return isPartial
-        ? `${subject} still used the former master${detail === undefined ? '' : ` (${detail})`} when ${end}.`
+        ? `${subject} still used the former master${detail === undefined ? '' : ` (${detail})`} when its time was up.`
         : `The client was still writing to the former master when ${end}.`;
     case 'never-asked':
       return `From then on the client asked no sentinel and no other node for it, until ${end}.`;
@@ -153,7 +154,7 @@ function describeStuck({ state, detail, isPartial }: Stuck, end: string): string
       return `A new master was promoted, but the client's writes got ${detail} until ${end}.`;
     case 'silent':
       return isPartial
-        ? `Other writes resumed, but ${detail}, which the program had sent regularly before the fault, did not in time.`
+        ? `Other commands succeeded again, but ${detail}, which the program had kept up until the fault, did not in time.`
         : `The client had not written to it when ${end}.`;
   }
 }
@@ -164,8 +165,11 @@ function excessesOf(trial: TrialResult, limits: Limits): Failure[] {
   const { lost, twice = 0 } = writes;
   const failures: Failure[] = [];
   if (twice > maxRepeated) {
-    const example = evidence?.repeatedCommand === undefined ? '' : `, such as ${evidence.repeatedCommand},`;
-    const text = `${counted(twice, 'write')}${example} ran without a reply, and ran again when the client sent the same bytes.`;
+    const { repeatedCommand, hasRepeatChangedData } = evidence ?? {};
+    const text =
+      `${counted(twice, 'write')}${repeatedCommand === undefined ? '' : ` (${repeatedCommand})`} ran without a reply, ` +
+      `and ${hasRepeatChangedData ? 'changed data' : 'ran again'} when the client sent the same bytes. ` +
+      `That happens only if the fault comes between a write and its reply, so other trials may pass. --max-repeated ${twice} accepts this one.`;
     failures.push({ cause: 'repeated', evidence: text });
   }
   if (lost <= maxLost && lost + uncheckedIn(trial) > maxLost)
@@ -218,7 +222,7 @@ function idleIn({ evidence, program }: TrialResult): string | undefined {
 
 function notesOf(trial: TrialResult, { fault }: ColumnResults, hasFailed: boolean): string[] {
   const { promotions } = trial;
-  const { stuck, notRepeated = [], maybeRepeated = 0 } = trial.evidence ?? {};
+  const { stuck, spare, notRepeated = [], maybeRepeated = 0 } = trial.evidence ?? {};
   const [idle, baselineMs] = [idleIn(trial), baselinePauseMs(trial)];
   const mayFailOver = needsFailover(fault) || fault === 'restart' || fault === 'power';
   return [
@@ -234,6 +238,9 @@ function notesOf(trial: TrialResult, { fault }: ColumnResults, hasFailed: boolea
       idle === undefined &&
       notRepeated.length > 0 &&
       `These writes were seen only before the fault, so the trial does not show that they survive it: ${listed(notRepeated)}.`,
+    !hasFailed &&
+      spare !== undefined &&
+      `A connection that had sent ${spare} was not used again within --hold. The trial takes it for a spare one of a pool, or its work for done.`,
     baselineMs > 0 &&
       `The program writes only about every ${Math.round(baselineMs / 1000)} s. That part of a pause does not count for the limit.`,
     !hasFailed && uncheckedIn(trial) > 0 && describeUnchecked(trial),

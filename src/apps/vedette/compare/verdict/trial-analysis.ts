@@ -27,7 +27,7 @@ export function analyze(observation: Observation): TrialResult {
     operations: observation.operations.map((each) => withServer(each, faulted.address, promotedMs)),
   };
   const operations = seen.operations.filter(
-    ({ kind, outcome }) => kind !== 'publish' && outcome.kind !== 'redirected',
+    ({ kind, outcome }) => (kind === 'write' || kind === 'read') && outcome.kind !== 'redirected',
   );
   const writes = operations.filter(({ kind }) => kind === 'write');
   const reads = operations.filter(({ kind }) => kind === 'read');
@@ -86,8 +86,8 @@ export function analyze(observation: Observation): TrialResult {
   };
   if (seen.program === undefined) return result;
   const { output, ...program } = seen.program;
-  const hasFailed =
-    program.hasExitedEarly || program.exitStatus || seen.lag !== null || result.windowMs === null;
+  const isLagging = (seen.lag?.stuck ?? seen.lag?.idle) !== undefined;
+  const hasFailed = program.hasExitedEarly || program.exitStatus || isLagging || result.windowMs === null;
   return { ...result, program: hasFailed ? { ...program, output } : program };
 }
 

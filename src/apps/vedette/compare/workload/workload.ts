@@ -37,12 +37,12 @@ export class Workload {
   readonly acknowledged: number[] = [];
   /** The writes that some client knows to be done: they were acknowledged, or a read returned them. No later read may miss them. */
   readonly known = new Set<number>();
+  pendingCount = 0;
   private timer: Timer | null = null;
   private startMs = 0;
   private issued = 0;
   private writes = 0;
   private reads = 0;
-  private pending = 0;
 
   constructor(
     private readonly platform: Pick<Platform, 'clock' | 'timers' | 'random'>,
@@ -50,10 +50,6 @@ export class Workload {
     private readonly ratePerSecond: number,
     private readonly shardOf: (key: string) => number,
   ) {}
-
-  get pendingCount(): number {
-    return this.pending;
-  }
 
   start(): void {
     this.startMs = this.platform.clock.monotonicMs();
@@ -70,20 +66,13 @@ export class Workload {
     for (;;) {
       const dueMs = this.startMs + (this.issued * 1000) / this.ratePerSecond;
       if (dueMs > nowMs) return;
-      const client = this.nextClient();
+      // Each round begins with the next client, so that the reads are spread over all clients.
+      const client = (this.issued + Math.floor(this.issued / this.clients.length)) % this.clients.length;
       const isRead = this.issued % READ_EVERY === READ_EVERY - 1 && this.acknowledged.length > 0;
       this.issued++;
       if (isRead) this.read(client, dueMs);
       else this.write(client, dueMs);
     }
-  }
-
-  /**
-   * Uses all clients in turn. Each round begins with the next client, so that the reads are spread over all clients.
-   */
-  private nextClient(): number {
-    const round = Math.floor(this.issued / this.clients.length);
-    return (this.issued + round) % this.clients.length;
   }
 
   private write(client: number, dueMs: number): void {
@@ -102,7 +91,10 @@ export class Workload {
   }
 
   private read(client: number, dueMs: number): void {
-    const number = this.reads++ % 2 === 0 ? this.latest(this.acknowledged) : this.latestOfAll();
+    const number =
+      this.reads++ % 2 === 0
+        ? this.acknowledged[this.recent(this.acknowledged.length)]
+        : this.recent(this.writes);
     const isKnown = this.known.has(number);
     this.send(['GET', keyOf(number)], { kind: 'read', number, client, dueMs }, (value) => {
       const isThere = runsOf(number, value) > 0;
@@ -111,13 +103,9 @@ export class Workload {
     });
   }
 
-  private latest(numbers: readonly number[]): number {
-    return numbers[numbers.length - 1 - this.platform.random.integer(Math.min(READ_WINDOW, numbers.length))]!;
-  }
-
-  /** One of the latest writes, whether it has a reply or not. */
-  private latestOfAll(): number {
-    return this.writes - 1 - this.platform.random.integer(Math.min(READ_WINDOW, this.writes));
+  /** One of the last indexes of a list. */
+  private recent(length: number): number {
+    return length - 1 - this.platform.random.integer(Math.min(READ_WINDOW, length));
   }
 
   private send(
@@ -125,9 +113,9 @@ export class Workload {
     operation: Omit<Operation, 'shard' | 'endMs' | 'outcome'>,
     isStale: (value: unknown) => boolean,
   ): void {
-    this.pending++;
+    this.pendingCount++;
     this.clients[operation.client]!.command(args, (result) => {
-      this.pending--;
+      this.pendingCount--;
       const outcome: Outcome =
         result.kind === 'error'
           ? { kind: 'failed', error: result.error }

@@ -12,6 +12,7 @@ import {
   columnsOf,
   STANDARD_FAULTS,
   type CompareSettings,
+  type Fault,
 } from '../../../../../src/apps/vedette/compare/settings.js';
 
 function settingsFor(flags: Partial<CompareFlags>): CompareSettings {
@@ -91,3 +92,11 @@ test('the budget has the steps that the fault needs', () => {
   expect(budgetOf(sentinel, 'restart', 1000)).toEqual([]);
   expect(budgetOf({ ...sentinel, durability: 'durable' }, 'restart', 1000)).toHaveLength(5);
 });
+
+test.each<Partial<CompareFlags>>([{ exec: 'app' }, { check: 'true' }, { maxLost: 0 }])(
+  'with %j a trial is the same whatever other faults the run has',
+  (flags) => {
+    const ofTrials = (...fault: Fault[]) => ({ ...settingsFor({ ...flags, fault, trials: 1 }), faults: [] });
+    expect(ofTrials('kill', 'manual')).toEqual(ofTrials('kill'));
+  },
+);

@@ -179,3 +179,36 @@ test('a message is an operation of its connection, without a marker', () => {
   reply(':0\r\n');
   expect(traffic.operations).toMatchObject([{ kind: 'publish', keyPrefix: 'news', connection: tap.link.id }]);
 });
+
+test.each([
+  ['RESP2', '*', []],
+  ['RESP3', '>', ['HELLO 3']],
+])('in %s a subscription is pending until its end, even after a close', (_protocol, type, greeting) => {
+  const { send, reply, tap, outcomes } = connection();
+  const confirmed = (name: string, channel: string): string =>
+    `${type}3\r\n$${name.length}\r\n${name}\r\n$${channel.length}\r\n${channel}\r\n:1\r\n`;
+  send(encoded(...greeting, 'SUBSCRIBE news:1 alerts', 'UNSUBSCRIBE alerts'));
+  const replies = `${'%0\r\n'.repeat(greeting.length)}${confirmed('subscribe', 'news:1')}${confirmed('subscribe', 'alerts')}${confirmed('unsubscribe', 'alerts')}`;
+  expect(reply(replies)).toBe(replies);
+  tap.close();
+  expect(tap.link.pending).toMatchObject([{ kind: 'subscribe', command: 'SUBSCRIBE', keyPrefix: 'news' }]);
+  expect(outcomes()).toEqual(['subscribe ok', 'subscribe ok']);
+});
+
+const changes = (count: number): string => `$31\r\nrdb_changes_since_last_save:${count}\r\n\r\n`;
+
+test.each([
+  [changes(7), changes(9), [7, 9]],
+  ['-NOPERM no\r\n', '-NOPERM no\r\n', [NaN, NaN]],
+])('the changes of a resent write are counted from the replies %j and %j', (before, after, counts) => {
+  const { send, tap, traffic } = connection();
+  const script = 'EVAL text 1 a';
+  send(encoded(script));
+  tap.close();
+  const next = new ConnectionTap(traffic, FACTS, { shard: 0, server: 'server' });
+  const resend = (): string => next.fromClient(Buffer.from(encoded(script))).toString();
+  expect(resend()).toBe(encoded('INFO persistence', script, marker(1), 'INFO persistence'));
+  expect(next.toClient(Buffer.from(`${before}:5\r\n:0\r\n${after}`)).toString()).toBe(':5\r\n');
+  expect([traffic.writes[1].changeCounts, traffic.errorReplies.size]).toEqual([counts, 0]);
+  expect(resend()).toBe(encoded(script, marker(2)));
+});

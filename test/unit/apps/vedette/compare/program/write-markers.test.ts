@@ -7,13 +7,13 @@ function check(changes: readonly Partial<Write>[], bits: number, mayBeEvicted = 
   const usual = {
     shard: 0,
     database: 0,
-    command: 'RPUSH',
+    activity: 'RPUSH jobs',
     digest: null,
     reply: 'success',
     mayBeLost: true,
     isMarked: true,
   } as const;
-  const writes = changes.map((change, number) => ({ number, ...usual, ...change }));
+  const writes = changes.map((change, number) => ({ number, changeCounts: [], ...usual, ...change }));
   const markers = { bitmap: String.fromCharCode(bits), mayBeEvicted };
   return checkWrites({ writes, unpairedWrites: 0 }, ({ database }) => (database === 0 ? markers : undefined));
 }
@@ -41,7 +41,24 @@ test.each<[string, Partial<Write>[], number, number, number]>([
   ['did not survive its first run', [unanswered, { digest: 'a' }], 0b0100_0000, 0, 0],
   ['was not repeated', [unanswered, { digest: 'b' }], 0b1100_0000, 0, 0],
   ['is sent routinely', [{ digest: 'a' }, unanswered, { digest: 'a' }], 0b1110_0000, 0, 1],
+  ['changed nothing the second time', [unanswered, { digest: 'a', changeCounts: [7, 8] }], 0b1100_0000, 0, 0],
+  [
+    'could not be measured the second time',
+    [unanswered, { digest: 'a', changeCounts: [NaN, NaN] }],
+    0b1100_0000,
+    1,
+    0,
+  ],
+  ['was measured across a snapshot', [unanswered, { digest: 'a', changeCounts: [7, 1] }], 0b1100_0000, 1, 0],
+  ['found nothing the second time', [unanswered, { digest: 'a', mayBeLost: false }], 0b1100_0000, 0, 0],
   ['was refused first', [{ ...unanswered, reply: 'error' }, { digest: 'a' }], 0b1100_0000, 0, 0],
 ])('the repetitions of a write that %s', (_title, writes, bits, count, possible) => {
   expect(check(writes, bits).repeats).toMatchObject({ count, possible });
+});
+
+test('a repetition names its command and keys, and whether it was seen to change data', () => {
+  expect(check([unanswered, { digest: 'a', changeCounts: [7, 9] }], 0b1100_0000).repeats).toMatchObject({
+    command: 'RPUSH jobs',
+    hasChangedData: true,
+  });
 });

@@ -11,28 +11,38 @@ import { FAULT_MS, NEW, OLD } from '../../../../../support/comparison.js';
 
 const PROMOTED_MS = 2000;
 const NOW_MS = 10_000;
+const HOLD_MS = 5000;
 const FAILOVER: Disruption = {
   shard: 0,
   faultMs: FAULT_MS,
   fromMs: PROMOTED_MS,
   former: OLD,
-  isFormerConnected: false,
+  holdMs: HOLD_MS,
+  formerState: 'cut-off',
   isCluster: false,
 };
 const RESTART = { former: null };
+const KILL = { formerState: 'dead' } as const;
+const SWITCHOVER = { formerState: 'connected' } as const;
+const REPAIR_MS = 3000;
+const RETURNED = { ...KILL, repairMs: REPAIR_MS };
+
+type Changes = Partial<Disruption> & { readonly repairMs?: number };
 
 /** One connection, which sends its command every `everyMs` in the time `sends`. */
 interface Use extends Partial<Omit<Link, 'pending'>> {
   readonly command?: string;
+  /** A command that it sends once, before the others. */
+  readonly first?: string;
   readonly sends?: readonly [fromMs: number, toMs: number];
   readonly everyMs?: number;
   readonly error?: string;
   readonly waitsSinceMs?: number;
 }
 
-const KINDS: Record<string, Operation['kind']> = { PUBLISH: 'publish', GET: 'read' };
+const KINDS: Record<string, Operation['kind']> = { PUBLISH: 'publish', GET: 'read', SUBSCRIBE: 'subscribe' };
 
-function lagOf(uses: readonly Use[], changes: Partial<Disruption> = {}, lookUpsMs: number[] = []) {
+function lagOf(uses: readonly Use[], changes: Changes = {}, lookUpsMs: number[] = []) {
   const operations: Operation[] = [];
   const links = uses.map((use, id): Link => {
     const { server = OLD, command = 'INCR', sends = [0, 0], everyMs = 50, error, waitsSinceMs } = use;
@@ -42,10 +52,22 @@ function lagOf(uses: readonly Use[], changes: Partial<Disruption> = {}, lookUpsM
       const outcome = isRefused
         ? ({ kind: error === 'NOSCRIPT' ? 'redirected' : 'failed', error, server } as const)
         : ({ kind: 'acknowledged', server, isStale: false } as const);
-      operations.push({ ...work, number: 0, client: 0, connection: id, dueMs: ms, endMs: ms + 1, outcome });
+      const first = ms === sends[0] && use.first !== undefined ? { command: use.first } : {};
+      operations.push({
+        ...work,
+        ...first,
+        number: 0,
+        client: 0,
+        connection: id,
+        dueMs: ms,
+        endMs: ms + 1,
+        outcome,
+      });
     }
     const pending: PendingCommand[] =
-      waitsSinceMs === undefined ? [] : [{ ...work, sentMs: waitsSinceMs, isBlocking: command === 'BRPOP' }];
+      waitsSinceMs === undefined
+        ? []
+        : [{ ...work, sentMs: waitsSinceMs, isBlocking: /BRPOP|SUBSCRIBE/.test(command) }];
     const hasWorked = sends[1] > 0 || pending.length > 0;
     return { id, server, openedMs: sends[0], closedMs: null, hasWorked, pending, ...use };
   });
@@ -53,13 +75,14 @@ function lagOf(uses: readonly Use[], changes: Partial<Disruption> = {}, lookUpsM
     operations.sort((a, b) => a.endMs - b.endMs),
     { ...FAILOVER, ...changes },
   );
+  if (changes.repairMs !== undefined) recovery.repair(changes.repairMs);
   const lag = recovery.lagAt(NOW_MS, {
     links,
     lookUps: lookUpsMs.map((atMs) => ({ server: 'sentinel', atMs })),
   });
   return (
     lag &&
-    `${lag.stuck?.state ?? (lag.idle === undefined ? 'spare' : 'idle')}${lag.stuck?.isPartial ? ' in part' : ''} since ${lag.sinceMs}`
+    `${lag.stuck?.state ?? (lag.idle ? 'idle' : lag.spare ? 'spare' : 'watched')}${lag.stuck?.isPartial ? ' in part' : ''} since ${lag.sinceMs}`
   );
 }
 
@@ -71,12 +94,23 @@ const follower = [closed, moved];
 const rare: Use = { command: 'SET', sends: [0, 1] };
 const publisher = { command: 'PUBLISH' };
 const consumer = { command: 'BRPOP' };
+const reader = { command: 'GET' };
+const warmer: Use = { command: 'HSET', sends: [0, 1], closedMs: 1000 };
+const returned: Use = { sends: [3500, NOW_MS] };
+const subscriber: Use = { command: 'SUBSCRIBE', sends: [0, 1], waitsSinceMs: 0 };
+const resubscribed: Use = { ...subscriber, server: NEW, sends: [2100, 2101], waitsSinceMs: 2100 };
+const request = (atMs: number, server = OLD): Use => ({
+  ...rare,
+  server,
+  sends: [atMs, atMs + 1],
+  closedMs: atMs + 10,
+});
 
-test.each<[string, Use[], string | null, Partial<Disruption>?, number[]?]>([
+test.each<[string, Use[], string | null, Changes?, number[]?]>([
   ['follows', follower, null],
   ['has abandoned a connection without closing it', [hanging, moved], null],
   ['has a pool whose other connections are idle', [before, before, ...follower], 'spare since 2000'],
-  ['has a pool that has shrunk', [closed, closed, ...follower], null],
+  ['has a pool that has shrunk', [closed, closed, ...follower], 'spare since 2000'],
   ['writes through a proxy', [{ server: PROXY, sends: [0, NOW_MS] }], null],
   ['waits for the former master', [hanging], 'waiting since 2000'],
   ['waits for its proxy', [{ ...hanging, server: PROXY }], 'waiting since 2000'],
@@ -135,7 +169,7 @@ test.each<[string, Use[], string | null, Partial<Disruption>?, number[]?]>([
     'publishes at a node that has become a replica',
     [...follower, { ...publisher, sends: [0, NOW_MS] }],
     null,
-    { isCluster: true, isFormerConnected: true },
+    { isCluster: true, ...SWITCHOVER },
   ],
   ['has a rare connection that is still idle', [...follower, rare], 'idle since 2000'],
   [
@@ -164,11 +198,91 @@ test.each<[string, Use[], string | null, Partial<Disruption>?, number[]?]>([
     null,
   ],
   [
-    'has replaced only a subscriber',
+    'has replaced only a connection that it had never used',
     [...follower, { ...rare, closedMs: 1000 }, { closedMs: 1000 }, { server: NEW, openedMs: 2200 }],
     'idle since 2000',
   ],
-  ['has closed a connection after its start', [...follower, { ...rare, closedMs: 10 }], null],
+  ['has closed a connection after its start', [...follower, request(0)], 'spare since 2000'],
+  ['has a connection that it has not used yet', [...follower, {}], 'watched since 2000'],
+  ['has an unused connection to each node', [...follower, {}], null, { isCluster: true }],
+  [
+    'has warmed a cache through its pool',
+    [warmer, warmer, { ...closed, first: 'HSET' }, moved],
+    'spare since 2000',
+  ],
+  ['has warmed a cache through other connections', [warmer, warmer, ...follower], 'idle since 2000'],
+  ['has a reader that stops', [...follower, { ...closed, ...reader }], 'silent in part since 2000', KILL],
+
+  ['has a twin whose attempts a dead master cannot show', [closed, ...follower], null, KILL],
+  ['has a twin that has not come back yet', [closed, ...follower], 'spare since 3000', RETURNED],
+  [
+    'has a twin that comes back and is refused',
+    [closed, ...follower, { ...returned, error: 'READONLY' }],
+    'former-master in part since 3500',
+    RETURNED,
+  ],
+  [
+    'has a twin that comes back and reads',
+    [...follower, { ...closed, ...reader }, { ...moved, ...reader }, { ...returned, ...reader }],
+    'former-master in part since 3500',
+    RETURNED,
+  ],
+  [
+    'reads from any replica',
+    [...follower, { ...reader, server: NEW, sends: [0, 3500] }, { ...returned, ...reader }],
+    null,
+    RETURNED,
+  ],
+  [
+    'sends a rare request to one address',
+    [...follower, request(0), request(5000)],
+    'former-master in part since 5000',
+    RETURNED,
+  ],
+  [
+    'sends a rare request to the present master',
+    [...follower, request(0), request(5000, NEW)],
+    null,
+    RETURNED,
+  ],
+  [
+    'sends requests to both masters for all of its time',
+    [...follower, request(2500, NEW), request(3000), request(8000), request(9000, NEW)],
+    'former-master in part since 3000',
+  ],
+  [
+    'has sent a request to the former master after one to the new',
+    [...follower, request(2500, NEW), request(3000), request(4000, NEW)],
+    'watched since 3000',
+  ],
+  [
+    'follows only after many requests to the former master',
+    [...follower, request(2500), request(6500), request(7000, NEW)],
+    null,
+  ],
+  [
+    'has connected to the cut-off master without a command',
+    [...follower, { openedMs: 2500, closedMs: 2900 }],
+    'watched since 3000',
+    { repairMs: REPAIR_MS },
+  ],
+
+  ['has a subscriber that stays behind', [...follower, subscriber], 'waiting in part since 2000'],
+  ['has a subscriber that follows', [...follower, { ...subscriber, closedMs: 2000 }, resubscribed], null],
+  [
+    'has two subscribers of which one follows',
+    [...follower, subscriber, { ...subscriber, closedMs: 2000 }, resubscribed],
+    'waiting in part since 2000',
+  ],
+  [
+    'has a subscriber that dies',
+    [...follower, { ...subscriber, closedMs: 1000 }],
+    'silent in part since 2000',
+    KILL,
+  ],
+  ['has a subscriber at a master that has become a replica', [...follower, subscriber], null, SWITCHOVER],
+  ['has a subscriber at a proxy', [...follower, { ...subscriber, server: PROXY }], null],
+  ['has unsubscribed', [...follower, { ...subscriber, waitsSinceMs: undefined }], null],
 ])('a program that %s', (_title, uses, lag, changes, lookUpsMs) => {
   expect(lagOf(uses, changes, lookUpsMs)).toBe(lag);
 });

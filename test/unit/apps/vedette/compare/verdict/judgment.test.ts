@@ -18,7 +18,7 @@ import {
   formatSettings,
   MEASURED_LIBRARIES,
 } from '../../../../../../src/apps/vedette/compare/verdict/client-settings.js';
-import { remediesOf } from '../../../../../../src/apps/vedette/compare/verdict/causes.js';
+import { REMEDIES, remediesOf } from '../../../../../../src/apps/vedette/compare/verdict/causes.js';
 import {
   columnOf,
   END_MS,
@@ -148,6 +148,30 @@ test("the promotion of another shard's replica is not the failover of the faulte
 test('a write that was not sent again after the fault is named', () => {
   const once = { ...followed[0], command: 'SET', keyPrefix: 'audit' };
   expect(trialOf({ operations: [once, ...followed] }).evidence!.notRepeated).toEqual(['SET audit']);
+});
+
+test('a repeated write is named, with the reason why other trials pass and the limit that accepts it', () => {
+  const [{ evidence }] = judge({
+    repeats: { count: 2, command: 'EVAL cae36812 jobs', hasChangedData: true },
+  });
+  expect(evidence).toMatch(/EVAL cae36812 jobs.*changed data.*other trials may pass.*--max-repeated 2/);
+});
+
+test('a subscriber that stays behind is told to send a heartbeat', () => {
+  const stuck = { state: 'waiting', detail: 'PSUBSCRIBE', isPartial: true } as const;
+  const [{ evidence, remedies }] = judge({ lag: { sinceMs: 0, stuck } });
+  expect([evidence, remedies[0]]).toEqual([expect.stringContaining('still subscribed'), REMEDIES.heartbeat]);
+});
+
+test.each([
+  ['spare', 'pass'],
+  ['idle', 'unmeasured'],
+])('a connection that is %s gives the status %s, and a note', (name, status) => {
+  const trial = trialOf({ lag: { sinceMs: 0, [name]: 'HSET product' } });
+  expect(judgeTrial(trial, columnOf('sentinel', [trial]), LIMITS)).toMatchObject({
+    status,
+    notes: [expect.stringContaining('HSET product')],
+  });
 });
 
 test("a program's own interval is no pause", () => {
