@@ -82,11 +82,17 @@ export class Recovery {
   }
 
   private lagsInFault(links: readonly Link[], nowMs: number): Lag[] {
-    const { fromMs, former, formerState } = this.disruption;
+    const { former, formerState } = this.disruption;
     const stopped = this.routine.regular.filter((activity) => !this.successes.has(activity));
     const showsAttempts = former !== null && formerState !== 'dead';
     const lags = this.lagsOf(links, nowMs).filter(({ stuck, idle }) => showsAttempts || (stuck ?? idle));
-    return [...lags, ...stopped.map((activity) => stuckInPart(fromMs, 'silent', activity))];
+    for (const activity of stopped) {
+      const own = links.filter(({ id }) => this.usages.get(id)?.activities.has(activity));
+      const attemptMs = minOf(own.map(({ id }) => this.usages.get(id)!.firstAttemptMs));
+      const pending = own.flatMap((link) => link.pending);
+      lags.push(stuckInPart(this.since(attemptMs, pending), 'silent', activity));
+    }
+    return lags;
   }
 
   /** The connections that could not show their work during the fault get their time again after the repair. */

@@ -79,7 +79,7 @@ test('in RESP3 the writes of a subscriber are checked too', () => {
   expect(reply(`%0\r\n${confirmation.repeat(2)}+OK\r\n:0\r\n`)).toBe(
     `%0\r\n${confirmation.repeat(2)}+OK\r\n`,
   );
-  expect(outcomes()).toEqual(['write ok']);
+  expect(outcomes()).toEqual(['subscribe ok', 'subscribe ok', 'write ok']);
 });
 
 test('the library of the program and its requests for the master are recorded', () => {
