@@ -63,7 +63,7 @@ test('a program that dies of the failover fails the comparison, and its output i
 });
 
 test.each([
-  ['echo no addresses; exit 3', /no successful write[^]*exit status: 3[^]*no addresses/],
+  ['echo no addresses; exit 3', /no successful write[^]*never connected[^]*exit status: 3[^]*no addresses/],
   [`${CLI} -u $REDIS_URL INCR key`, /ended before the fault/],
 ])('the command `%s` gives no result', LONG, async (command, message) => {
   const { status, errors } = await compareProgram(['--topology', 'sentinel', '--exec', command]);

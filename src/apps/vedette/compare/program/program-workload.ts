@@ -1,6 +1,7 @@
 /** The user's program as the client of a trial. Its connections pass through relays, which record them. */
 import { maxOf, sum } from '../../../../base/platform/arrays.js';
 import { delay } from '../../../../base/platform/delay.js';
+import { formatDuration } from '../../../../base/text/format.js';
 import type { HostAndPort } from '../../../../client/address.js';
 import { LabError } from '../../../topologies/errors.js';
 import { FaultNetwork } from '../../../topologies/fault-network.js';
@@ -27,6 +28,8 @@ const LATER_START_FACTOR = 4;
 const CHECK_INTERVAL_MS = 20;
 /** At the end of a trial, a command that has waited so long for its reply has failed. */
 const OVERDUE_MS = 5000;
+const NO_CONNECTION =
+  'It never connected. Its addresses are in REDIS_URL, VEDETTE_SENTINELS or VEDETTE_NODES.';
 
 /** The loads of one run share what they learn about the program's time to start. */
 export function programLoads(): OpenLoad {
@@ -73,7 +76,6 @@ class ProgramLoad implements Load {
   }
 
   async start(): Promise<void> {
-    const { startsMs } = this;
     const { platform, fault, settings, subject, interruption } = this.context;
     const { clock, timers } = platform;
     await this.tapConnections();
@@ -85,9 +87,9 @@ class ProgramLoad implements Load {
     this.running = new RunningProgram(platform, settings.command!, variables, subject.topology);
     const usualMs = defaultLimitMs(platform);
     const limitMs =
-      startsMs.length === 0
+      this.startsMs.length === 0
         ? FIRST_START_FACTOR * usualMs
-        : Math.max(usualMs, LATER_START_FACTOR * maxOf(startsMs));
+        : Math.max(usualMs, LATER_START_FACTOR * maxOf(this.startsMs));
     const startMs = clock.monotonicMs();
     while (!this.operations.some((operation) => writtenTo(operation) !== null)) {
       interruption.throwIfAborted();
@@ -95,13 +97,13 @@ class ProgramLoad implements Load {
         const errors = [...this.traffic.errorReplies.keys()].join(' ');
         const { sources } = this.context.column.engine.imported ?? {};
         throw this.failure(
-          `had no successful write to the topology${this.hasEnded ? '' : ` in ${Math.round(limitMs)} ms`}`,
+          `had no successful write to the topology${this.hasEnded ? '' : ` in ${formatDuration(limitMs)}`}`,
           await findBlockingLines(sources, subject.topology.members, 'writes', errors),
         );
       }
       await delay(timers, CHECK_INTERVAL_MS);
     }
-    startsMs.push(clock.monotonicMs() - startMs);
+    this.startsMs.push(clock.monotonicMs() - startMs);
   }
 
   /** Chooses the shard that has received most of the program's writes. */
@@ -184,6 +186,7 @@ class ProgramLoad implements Load {
     const lines = [
       `The command of --exec ${problem}.`,
       `The topology was ${topologyOf(this.context.column)}; --topology chooses those that the program supports.`,
+      ...(this.traffic.connectionCount === 0 ? [NO_CONNECTION] : []),
       ...(errors.length === 0 ? [] : [`Its error replies: ${errors.join(', ')}.`]),
       ...blockingLines,
       ...(hasExited ? [`Its exit status: ${exitStatus}.`] : []),
