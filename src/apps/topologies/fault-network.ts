@@ -44,6 +44,8 @@ export interface Tap {
   toClient(bytes: Buffer): Buffer;
   /** Called when the client has closed the connection, or is notified of its close. */
   close(): void;
+  /** Whether it waits for replies to commands of its own. The server then does not learn of the client's close, which would drop them. */
+  readonly awaitsReplies?: boolean;
 }
 
 /** Whether this system has the loopback addresses that identify the opener of a connection. */
@@ -217,7 +219,7 @@ export class FaultNetwork {
     const there = new Pipe(this, initiator, member, server, false, false);
     const onEnd = (): void => {
       tap?.close();
-      there.push(null);
+      if (tap?.awaitsReplies !== true) there.push(null);
     };
     accepted.handler = {
       ...IGNORING_HANDLER,

@@ -2,6 +2,7 @@
  * The write outage that the configuration implies, step by step. The figures follow from the protocols and from the servers' built-in
  * intervals, not from measurements. Pure.
  */
+import { sum } from '../../../base/platform/arrays.js';
 import { DEFAULT_FAILOVER_TIMEOUT_MS } from '../../topologies/sentinel-topology.js';
 import { isAtLeast } from '../../topologies/stock-executables.js';
 import type { BudgetStep } from './results.js';
@@ -40,10 +41,7 @@ export function budgetOf(column: Column, fault: Fault, downAfterMs: number): Bud
 }
 
 export function totalOf(budget: readonly BudgetStep[]): { readonly fromMs: number; readonly toMs: number } {
-  return {
-    fromMs: budget.reduce((sum, { fromMs }) => sum + fromMs, 0),
-    toMs: budget.reduce((sum, { toMs }) => sum + toMs, 0),
-  };
+  return { fromMs: sum(budget.map(({ fromMs }) => fromMs)), toMs: sum(budget.map(({ toMs }) => toMs)) };
 }
 
 /** The time from an election without a winner to the next one, by the rules of Redis and Valkey. A random delay adds up to a second. */

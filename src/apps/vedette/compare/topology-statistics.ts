@@ -71,7 +71,5 @@ export function formatShare(share: number): string {
 
 /** `a, b and c` */
 export function listOf(names: readonly string[], conjunction = 'and'): string {
-  return names.length < 2
-    ? names.join('')
-    : `${names.slice(0, -1).join(', ')} ${conjunction} ${names.at(-1)}`;
+  return [names.slice(0, -1).join(', '), names.at(-1)].filter(Boolean).join(` ${conjunction} `);
 }

@@ -103,6 +103,10 @@ export class ConnectionTap implements Tap {
     this.closedMs ??= this.traffic.source.nowMs();
   }
 
+  get awaitsReplies(): boolean {
+    return this.pending.some(({ counts }) => counts !== undefined);
+  }
+
   get link(): Link {
     const { id, openedMs, closedMs, hasWorked } = this;
     const pending = [...this.subscriptions.values()];
@@ -150,9 +154,9 @@ export class ConnectionTap implements Tap {
     this.pending.push(pending);
     if (write === null || shard === null) return [frame];
     const marker = encodeCommand(['SETBIT', traffic.markerKeys[shard], String(write.number), '1']);
-    // A command before EXEC would join the transaction, and a proxy of several shards may ask another server.
-    if (!traffic.unanswered.has(digest) || start === 'exec' || this.endpoint.shard === null)
-      return [frame, marker];
+    // A reading before EXEC would join the transaction, and a proxy of several shards may ask another server.
+    const canCount = start !== 'exec' && this.endpoint.shard !== null && request.isBlocking !== true;
+    if (!canCount || !traffic.unanswered.has(digest)) return [frame, marker];
     const reading = { ...pending, request: NO_WORK, write: null, counts: write.changeCounts };
     this.pending.splice(-1, 1, reading, pending, reading);
     return [READ_CHANGE_COUNT, frame, marker, READ_CHANGE_COUNT];

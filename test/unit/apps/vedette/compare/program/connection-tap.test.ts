@@ -208,7 +208,9 @@ test.each([
   const next = new ConnectionTap(traffic, FACTS, { shard: 0, server: 'server' });
   const resend = (): string => next.fromClient(Buffer.from(encoded(script))).toString();
   expect(resend()).toBe(encoded('INFO persistence', script, marker(1), 'INFO persistence'));
+  expect(next.awaitsReplies).toBe(true);
   expect(next.toClient(Buffer.from(`${before}:5\r\n:0\r\n${after}`)).toString()).toBe(':5\r\n');
   expect([traffic.writes[1].changeCounts, traffic.errorReplies.size]).toEqual([counts, 0]);
   expect(resend()).toBe(encoded(script, marker(2)));
+  expect(next.awaitsReplies).toBe(false);
 });
