@@ -127,8 +127,6 @@ export interface Evidence {
   readonly maybeRepeated: number;
   /** The commands that ran twice, each with the start of its first key. */
   readonly repeatedCommand?: string;
-  /** Whether each second run was seen to change data. */
-  readonly hasRepeatChangedData?: boolean;
   /** Sentences about the lines of the user's files that have kept the servers from failing over or accepting writes. */
   readonly blockingLines: readonly string[];
 }

@@ -99,8 +99,7 @@ function repeatsAmong(writes: readonly Write[], survivors: ReadonlySet<Write>): 
   }
   if (repeated.length === 0) return { count: 0, possible };
   const command = listed([...new Set(repeated.map(({ activity }) => activity))]);
-  const hasChangedData = repeated.every(hasChanged);
-  return { count: repeated.length, possible, command, hasChangedData };
+  return { count: repeated.length, possible, command };
 }
 
 /** Undefined if that was not measured. The marker is one change, and those of other clients can only make the write count. */

@@ -37,12 +37,7 @@ export interface LoadReport extends Pick<Evidence, 'unchecked'> {
   readonly lostWrites: readonly number[];
   /** Numbers of writes without a reply that a read returned, but that are missing after the recovery. */
   readonly vanishedWrites?: readonly number[];
-  readonly repeats: Readonly<{
-    count: number;
-    command?: string;
-    possible?: number;
-    hasChangedData?: boolean;
-  }>;
+  readonly repeats: { readonly count: number; readonly command?: string; readonly possible?: number };
   /** The clients that the times are about, if the fault divides the clients. Default: all. */
   readonly measuredClients?: ReadonlySet<number>;
   /** Acknowledged writes per second at full speed before the fault. */

@@ -73,9 +73,12 @@ export class Recovery {
     while (this.seen < this.operations.length) this.record(this.operations[this.seen++], byId);
     if (this.writtenMs === null) return this.lagOfAll(nowMs, links, connections?.lookUps);
     const missing = this.repairMs === null ? this.lagsInFault(links, nowMs) : this.lagsAfter(links, nowMs);
-    const lags = [...this.strays.lags(byId, this.successes), ...missing].sort(
-      (a, b) => a.sinceMs - b.sinceMs,
-    );
+    const strays = this.strays.lags(byId, this.successes);
+    // That work goes to the former master says more than that it has not resumed.
+    const isExplained = ({ stuck }: Lag): boolean =>
+      stuck?.state === 'silent' && strays.some((each) => each.stuck?.detail === stuck.detail);
+    const lags = [...strays, ...missing.filter((lag) => !isExplained(lag))];
+    lags.sort((a, b) => a.sinceMs - b.sinceMs);
     if (lags.length === 0) return null;
     const [idle, spare] = (['idle', 'spare'] as const).map((name) => lags.find((lag) => lag[name])?.[name]);
     return lags.find(({ stuck }) => stuck !== undefined) ?? { sinceMs: lags.at(-1)!.sinceMs, idle, spare };

@@ -33,7 +33,6 @@ export function evidenceOf(seen: Observation, promotions: readonly Promotion[]):
     unchecked: seen.unchecked,
     maybeRepeated: repeats.possible ?? 0,
     repeatedCommand: repeats.command,
-    hasRepeatChangedData: repeats.hasChangedData,
     blockingLines: seen.blockingLines,
   };
 }

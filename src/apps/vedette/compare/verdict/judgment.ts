@@ -165,10 +165,10 @@ function excessesOf(trial: TrialResult, limits: Limits): Failure[] {
   const { lost, twice = 0 } = writes;
   const failures: Failure[] = [];
   if (twice > maxRepeated) {
-    const { repeatedCommand, hasRepeatChangedData } = evidence ?? {};
+    const { repeatedCommand } = evidence ?? {};
     const text =
       `${counted(twice, 'write')}${repeatedCommand === undefined ? '' : ` (${repeatedCommand})`} ran without a reply, ` +
-      `and ${hasRepeatChangedData ? 'changed data' : 'ran again'} when the client sent the same bytes. ` +
+      'and ran again when the client sent the same bytes, so it may have changed data twice. ' +
       `That happens only if the fault comes between a write and its reply, so other trials may pass. --max-repeated ${twice} accepts this one.`;
     failures.push({ cause: 'repeated', evidence: text });
   }

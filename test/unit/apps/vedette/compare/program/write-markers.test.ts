@@ -56,9 +56,8 @@ test.each<[string, Partial<Write>[], number, number, number]>([
   expect(check(writes, bits).repeats).toMatchObject({ count, possible });
 });
 
-test('a repetition names its command and keys, and whether it was seen to change data', () => {
+test('a repetition that has changed data names its command and keys', () => {
   expect(check([unanswered, { digest: 'a', changeCounts: [7, 9] }], 0b1100_0000).repeats).toMatchObject({
     command: 'RPUSH jobs',
-    hasChangedData: true,
   });
 });

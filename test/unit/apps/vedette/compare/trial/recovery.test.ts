@@ -162,8 +162,8 @@ test.each<[string, Use[], string | null, Changes?, number[]?]>([
   ],
   [
     'has a publisher that stays behind',
-    [...follower, { ...publisher, sends: [0, NOW_MS] }],
-    'former-master in part since 2000',
+    [...follower, { ...publisher, sends: [10, NOW_MS] }],
+    'former-master in part since 2010',
   ],
   [
     'publishes at a node that has become a replica',

@@ -152,7 +152,7 @@ test('a write that was not sent again after the fault is named', () => {
 
 test('a repeated write is named, with the reason why other trials pass and the limit that accepts it', () => {
   const [{ evidence }] = judge({
-    repeats: { count: 2, command: 'EVAL cae36812 jobs', hasChangedData: true },
+    repeats: { count: 2, command: 'EVAL cae36812 jobs' },
   });
   expect(evidence).toMatch(/EVAL cae36812 jobs.*changed data.*other trials may pass.*--max-repeated 2/);
 });
