@@ -3,19 +3,21 @@ import { expect, test } from 'vitest';
 import { formed, THREE } from '../../../support/served-calls.js';
 import { DEFAULT_TIMES } from '../../../support/silent-machines.js';
 
-/** The idle server's cron ticks once a second, so it may notice none of these pauses. */
-const PAUSES_MS = [260, 420, 310, 530, 370];
-
-test('an idle member that is frozen again and again has no unreliable network', () => {
+test.each([
+  [300, 430],
+  [600, 170],
+])('an idle server that is frozen for %i ms, every %i ms, has no unreliable network', (pauseMs, runMs) => {
   const world = formed({ ...THREE, ...DEFAULT_TIMES });
-  world.advance(8000);
+  world.advance(15_000);
+  const [, server] = world.virtualWorld.host('a').processes;
   const notes = new Set<string>();
-  for (let round = 0; round < 80; round++) {
-    const resume = world.freeze('c');
-    world.advance(PAUSES_MS[round % PAUSES_MS.length]);
-    resume();
-    world.advance(170);
+  for (const endMs = world.nowMs + 45_000; world.nowMs < endMs;) {
+    server.pause();
+    world.advance(pauseMs);
+    server.resume();
+    world.advance(runMs);
     for (const host of THREE.members) for (const note of world.conditionsOf(host)) notes.add(note);
   }
   expect([...notes].filter((note) => note.includes('unreliable'))).toEqual([]);
+  expect(world.masters).toEqual(['a']);
 });
