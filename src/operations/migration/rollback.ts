@@ -7,14 +7,16 @@ import { subjectOf } from '../../instance/administration/config-changes.js';
 import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/migration-record.js';
 import { counted } from '../../base/text/format.js';
 import { rehearse } from './checking/rollback-dry-run.js';
-import { retrying, type MigrationContext } from './context.js';
+import { expectNoInterruption, retrying, type Confirm, type MigrationContext } from './context.js';
 import { copyBack, type FlushCommand } from './copying/rollback-copy.js';
 import { formatDataset, readDataset } from './dataset-identities.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
+import { expectForwardableRollback } from './forward.js';
 import {
   expectFenceable,
   expectNoForeignFence,
   expectOneMaster,
+  isClosed,
   removeFence,
   setFence,
   undoCutover,
@@ -29,6 +31,7 @@ import { fenceCommands, hasMigrationFence, isFenced } from './source/write-fence
 import { FunctionLibraryTransfer } from './source/function-library-transfer.js';
 import type { Inventory } from './source/server-inventory.js';
 import { SnapshotRefresh } from './source/snapshot-refresh.js';
+import { dismissWaitingClients } from './source/source-clients.js';
 import { AclUserRollback } from './source/acl-user-rollback.js';
 import { writeCounters } from './source/write-counters.js';
 import { copiedSubjects } from './target/acl-and-config-copy.js';
@@ -49,9 +52,6 @@ interface Rehearsal {
   readonly flush: FlushCommand;
   readonly counters: string | null;
 }
-
-/** Resolves if the operator agrees to what the sentences describe, and rejects otherwise. */
-export type Confirm = (consequence: string) => Promise<void>;
 
 /** `undone`: the cutover was not committed, so no data had to be copied. */
 export type RollbackOutcome = 'rolled-back' | 'undone' | 'unchanged';
@@ -79,6 +79,8 @@ export class Rollback {
       // A server that was down during an undo has kept its fence.
       const hasFence = inventory.servers.some((server) => hasMigrationFence(server, state.first));
       if (operation === undefined && !hasFence) return 'unchanged';
+      await retrying(context, () => expectForwardableRollback(context, inventory, []));
+      context.interruption?.defer();
       return (await undoCutover(context, operation ?? UNDOING)) ? 'undone' : await this.run();
     }
     const copiesAgain =
@@ -101,6 +103,7 @@ export class Rollback {
       await this.promptOperator(state, inventory);
       await this.replaceData(state.first, rehearsal);
     }
+    context.interruption?.defer();
     await retrying(context, () => this.release());
     return 'rolled-back';
   }
@@ -138,6 +141,7 @@ export class Rollback {
     const { source, target } = context;
     const keys = await retrying(context, async () => source.keyCount(await source.shards()));
     const users = await retrying(context, () => AclUserRollback.plan(context, state, inventory));
+    await retrying(context, () => expectForwardableRollback(context, inventory, users.returned));
     for (const name of users.missing)
       context.onEvent({
         event: 'warning',
@@ -150,6 +154,7 @@ export class Rollback {
 
   /** @param before the record before the operator was asked */
   private async replaceData(before: MigrationRecord, rehearsal: Rehearsal): Promise<void> {
+    this.context.interruption?.defer();
     try {
       await retrying(this.context, () => this.copyAndCommit(before, rehearsal));
     } catch (thrown) {
@@ -196,7 +201,10 @@ export class Rollback {
     // The target's clients may have written something that the source cannot take.
     const isRehearsed = counters !== null && counters === (await writeCounters(target));
     if (!isRehearsed) await rehearse(context, inventory, usesFence);
+    expectNoInterruption(context);
     await this.returnUsers(state);
+    const blocking = inventory.servers.filter(({ info }) => info.get('blocked_clients') !== '0');
+    await dismissWaitingClients(context, blocking);
     this.hasChangedSource = true;
     await copyBack(
       context,
@@ -219,6 +227,7 @@ export class Rollback {
     const filled = formatDataset(await readDataset(source, shards));
     await (await SnapshotRefresh.of(context, inventory)).renew();
     if (runsOf(await source.shards()) !== runsOf(shards)) unavailable('a master of the source has changed');
+    expectNoInterruption(context);
     await state.update(0, { phase: 'releasing', refilled: filled });
   }
 
@@ -281,10 +290,6 @@ export class Rollback {
         `The source has the target's keys and accepts writes, but ${error}. FUNCTION LIST WITHCODE at the target shows the libraries to load.`,
       );
   }
-}
-
-function isClosed(inventory: Inventory): boolean {
-  return new IndependentKeyCount(inventory).masters.every(isFenced);
 }
 
 function runsOf({ masters }: Shards): string {

@@ -32,7 +32,7 @@ export function addMigrateCommands(
     .description('migrate a running Redis, Valkey or Vedette into an empty group')
     .addHelpText(
       'after',
-      '\nExit status: 0 success, 1 failure, 2 blockers or differences, 3 a server is unavailable.',
+      '\nExit status: 0 success, 1 failure, 2 blockers or differences, 3 a server is unavailable (worth a retry).',
     );
   const add = (step: Step, description: string): Command => {
     const command = migrate.command(step).description(description);
@@ -57,7 +57,10 @@ export function addMigrateCommands(
         millisecondsFrom(1),
         15_000,
       )
-      .option('--json', 'print JSON, one object per line; the last one is the result')
+      .option(
+        '--json',
+        'print JSON lines: progress has an event, and the last one has ok, or also code and error',
+      )
       .action(async () => {
         useDefaultCa(command, platform);
         const { runStep } = await import('./run-migration-step.js');
@@ -85,7 +88,7 @@ export function addMigrateCommands(
     .option('--verify', 'verify first, and compare the keys that keep changing while writes pause')
     .option(...WRITERS_STOPPED)
     .option(...IGNORE_UNREACHABLE)
-    .option('--allow-weak-fence', 'accept a fence that a restart may remove, or that scripts can pass')
+    .option('--allow-weak-fence', 'accept a fence that a restart may remove, or that cannot stop reads')
     .option(...ALLOW_EVICTION)
     .addOption(
       new Option(
@@ -108,7 +111,8 @@ export function addMigrateCommands(
 }
 
 function addSourceOptions(command: Command, isRequired: boolean): void {
-  const description = 'the source: any server, sentinel, cluster node or member, as HOST:PORT or URL';
+  const description =
+    'the source: any server, sentinel, cluster node or member, as HOST:PORT or URL; add servers behind NAT with commas';
   command
     .addOption(new Option('--from <address>', description).makeOptionMandatory(isRequired))
     .option('--name <name>', "the master's name, if the source's sentinels monitor several")

@@ -19,7 +19,7 @@ import type { KeyName } from '../verify.js';
 import { commandUseOf, type CommandUse } from './source-command-usage.js';
 import type { ForwardingFacts } from './forwarding-blockers.js';
 import { portCollisions } from './port-collisions.js';
-import { DENIAL, denialsAt, READS, type Denials } from './denied-command-probes.js';
+import { DENIAL, denialsAt, readFenceGaps, READS, type Denials } from './denied-command-probes.js';
 
 export interface SampledKey extends KeyName {
   readonly type: string;
@@ -32,8 +32,8 @@ export interface Facts {
   readonly infos: readonly InfoFields[];
   readonly keys: readonly ServerKeys[];
   readonly denials: Denials;
-  /** Why servers may be missing from the inventory. */
-  readonly gap: string | undefined;
+  /** Why the fence could not stop the reads of some servers. */
+  readonly readable: readonly string[];
   readonly commands: readonly CommandUse[];
   /** Entries of SLOWLOG and MODULE LIST; null if the source refuses the command. */
   readonly slowLog: readonly Reply[] | null;
@@ -92,7 +92,7 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
       ])),
       ...(await denialsAt(source, shards.masters)),
     ]),
-    gap: source.hints.gap,
+    readable: await readFenceGaps(source, inventory),
     slowLog: await listOf(['SLOWLOG', 'GET', '128']),
     modules: await listOf(['MODULE', 'LIST']),
     access: await planAccess(context, state),

@@ -1,6 +1,7 @@
 /** The user's program as the client of a trial. Its connections pass through relays, which record them. */
 import { maxOf, sum } from '../../../../base/platform/arrays.js';
 import { delay } from '../../../../base/platform/delay.js';
+import { formatDuration } from '../../../../base/text/format.js';
 import type { HostAndPort } from '../../../../client/address.js';
 import { LabError } from '../../../topologies/errors.js';
 import { FaultNetwork } from '../../../topologies/fault-network.js';
@@ -11,8 +12,7 @@ import { topologyOf } from '../settings.js';
 import { MAJORITY_SIDE, HARNESS_SIDE } from '../trial/faults.js';
 import type { Load, OpenLoad, TrialContext } from '../trial/load.js';
 import type { LoadReport } from '../trial/observation.js';
-import { PROXY, writtenTo, type Operation } from '../trial/operations.js';
-import type { Connections } from '../trial/recovery.js';
+import { PROXY, writtenTo, type Connections, type Operation } from '../trial/operations.js';
 import { serverName } from '../trial/trial-topology.js';
 import { CommandMetadata } from './command-metadata.js';
 import { ConnectionTap, type Endpoint } from './connection-tap.js';
@@ -28,6 +28,8 @@ const LATER_START_FACTOR = 4;
 const CHECK_INTERVAL_MS = 20;
 /** At the end of a trial, a command that has waited so long for its reply has failed. */
 const OVERDUE_MS = 5000;
+const NO_CONNECTION =
+  'It never connected. Its addresses are in REDIS_URL, VEDETTE_SENTINELS or VEDETTE_NODES.';
 
 /** The loads of one run share what they learn about the program's time to start. */
 export function programLoads(): OpenLoad {
@@ -37,6 +39,7 @@ export function programLoads(): OpenLoad {
 
 class ProgramLoad implements Load {
   readonly clientCount = 1;
+  readonly holdMs: number;
   /** A proxy is a sidecar, so it is cut off with the program. */
   readonly strandedClients = [MAJORITY_SIDE, HARNESS_SIDE];
   private readonly traffic: RecordedTraffic;
@@ -50,8 +53,9 @@ class ProgramLoad implements Load {
     private readonly context: TrialContext,
     private readonly startsMs: number[],
   ) {
-    const { platform, subject } = context;
+    const { platform, subject, settings } = context;
     const { network } = subject.topology;
+    this.holdMs = settings.holdMs!;
     this.network = network ?? new FaultNetwork(platform);
     this.ports = new ForwardedPorts(platform, this.network);
     this.traffic = new RecordedTraffic({
@@ -67,16 +71,11 @@ class ProgramLoad implements Load {
     return this.traffic.operations;
   }
 
-  get holdMs(): number {
-    return this.context.settings.holdMs!;
-  }
-
   get hasEnded(): boolean {
     return this.running?.hasExited === true;
   }
 
   async start(): Promise<void> {
-    const { startsMs } = this;
     const { platform, fault, settings, subject, interruption } = this.context;
     const { clock, timers } = platform;
     await this.tapConnections();
@@ -88,9 +87,9 @@ class ProgramLoad implements Load {
     this.running = new RunningProgram(platform, settings.command!, variables, subject.topology);
     const usualMs = defaultLimitMs(platform);
     const limitMs =
-      startsMs.length === 0
+      this.startsMs.length === 0
         ? FIRST_START_FACTOR * usualMs
-        : Math.max(usualMs, LATER_START_FACTOR * maxOf(startsMs));
+        : Math.max(usualMs, LATER_START_FACTOR * maxOf(this.startsMs));
     const startMs = clock.monotonicMs();
     while (!this.operations.some((operation) => writtenTo(operation) !== null)) {
       interruption.throwIfAborted();
@@ -98,13 +97,13 @@ class ProgramLoad implements Load {
         const errors = [...this.traffic.errorReplies.keys()].join(' ');
         const { sources } = this.context.column.engine.imported ?? {};
         throw this.failure(
-          `had no successful write to the topology${this.hasEnded ? '' : ` in ${Math.round(limitMs)} ms`}`,
+          `had no successful write to the topology${this.hasEnded ? '' : ` in ${formatDuration(limitMs)}`}`,
           await findBlockingLines(sources, subject.topology.members, 'writes', errors),
         );
       }
       await delay(timers, CHECK_INTERVAL_MS);
     }
-    startsMs.push(clock.monotonicMs() - startMs);
+    this.startsMs.push(clock.monotonicMs() - startMs);
   }
 
   /** Chooses the shard that has received most of the program's writes. */
@@ -187,6 +186,7 @@ class ProgramLoad implements Load {
     const lines = [
       `The command of --exec ${problem}.`,
       `The topology was ${topologyOf(this.context.column)}; --topology chooses those that the program supports.`,
+      ...(this.traffic.connectionCount === 0 ? [NO_CONNECTION] : []),
       ...(errors.length === 0 ? [] : [`Its error replies: ${errors.join(', ')}.`]),
       ...blockingLines,
       ...(hasExited ? [`Its exit status: ${exitStatus}.`] : []),

@@ -18,7 +18,7 @@ import {
   formatSettings,
   MEASURED_LIBRARIES,
 } from '../../../../../../src/apps/vedette/compare/verdict/client-settings.js';
-import { remediesOf } from '../../../../../../src/apps/vedette/compare/verdict/causes.js';
+import { REMEDIES, remediesOf } from '../../../../../../src/apps/vedette/compare/verdict/causes.js';
 import {
   columnOf,
   END_MS,
@@ -150,6 +150,30 @@ test('a write that was not sent again after the fault is named', () => {
   expect(trialOf({ operations: [once, ...followed] }).evidence!.notRepeated).toEqual(['SET audit']);
 });
 
+test('a repeated write is named, with the reason why other trials pass and the limit that accepts it', () => {
+  const [{ evidence }] = judge({
+    repeats: { count: 2, command: 'EVAL cae36812 jobs', hasChangedData: true },
+  });
+  expect(evidence).toMatch(/EVAL cae36812 jobs.*changed data.*other trials may pass.*--max-repeated 2/);
+});
+
+test('a subscriber that stays behind is told to send a heartbeat', () => {
+  const stuck = { state: 'waiting', detail: 'PSUBSCRIBE', isPartial: true } as const;
+  const [{ evidence, remedies }] = judge({ lag: { sinceMs: 0, stuck } });
+  expect([evidence, remedies[0]]).toEqual([expect.stringContaining('still subscribed'), REMEDIES.heartbeat]);
+});
+
+test.each([
+  ['spare', 'pass'],
+  ['idle', 'unmeasured'],
+])('a connection that is %s gives the status %s, and a note', (name, status) => {
+  const trial = trialOf({ lag: { sinceMs: 0, [name]: 'HSET product' } });
+  expect(judgeTrial(trial, columnOf('sentinel', [trial]), LIMITS)).toMatchObject({
+    status,
+    notes: [expect.stringContaining('HSET product')],
+  });
+});
+
 test("a program's own interval is no pause", () => {
   const operations = followed.filter(({ dueMs }) => [500, 2200, 3900].includes(dueMs));
   expect(judge({ operations }, { maxPause: 1000 })).toEqual([]);
@@ -227,7 +251,7 @@ describe('the settings of a library', () => {
   });
 
   test('are those of the measured table, with its results', () => {
-    const rows = readFileSync('docs/reference/clients.md', 'utf8').split('\n');
+    const rows = readFileSync('test/bench/results/clients.md', 'utf8').split('\n');
     for (const library of MEASURED_LIBRARIES) {
       for (const [title, setup] of Object.entries({ Sentinel: library.sentinel, Cluster: library.cluster })) {
         if (setup === undefined) continue;
