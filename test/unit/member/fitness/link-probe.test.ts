@@ -1,21 +1,38 @@
 /** A process that does not run is no fault of the network. */
 import { expect, test } from 'vitest';
-import { formed, THREE } from '../../../support/served-calls.js';
-import { DEFAULT_TIMES } from '../../../support/silent-machines.js';
+import type { ClientConnection } from '../../../../src/client/connection.js';
+import type { Reply } from '../../../../src/client/reply.js';
+import { LinkProbe } from '../../../../src/member/fitness/link-probe.js';
+import { SentinelWorld } from '../../../support/sentinel-world.js';
 
-/** The idle server's cron ticks once a second, so it may notice none of these pauses. */
-const PAUSES_MS = [260, 420, 310, 530, 370];
+/** The reply of a server that has had no load for a minute. */
+const UNLOADED = [60_000, 1, 60_000, 0, ''];
 
-test('an idle member that is frozen again and again has no unreliable network', () => {
-  const world = formed({ ...THREE, ...DEFAULT_TIMES });
-  world.advance(8000);
-  const notes = new Set<string>();
-  for (let round = 0; round < 80; round++) {
-    const resume = world.freeze('c');
-    world.advance(PAUSES_MS[round % PAUSES_MS.length]);
-    resume();
-    world.advance(170);
-    for (const host of THREE.members) for (const note of world.conditionsOf(host)) notes.add(note);
+test.each([
+  { replyMs: 100, pauseMs: 400, stalls: 0 },
+  { replyMs: 250, pauseMs: 0, stalls: 1 },
+])('a reply after $replyMs ms, with a pause of the member of $pauseMs ms, is $stalls stalls', (row) => {
+  const world = new SentinelWorld().virtualWorld;
+  const process = world.createProcess('member');
+  let replyMs = 1;
+  const ask = (_args: unknown, onReply: (error: null, reply: Reply) => void): void =>
+    void process.timers.after(replyMs, () => onReply(null, UNLOADED));
+  const probe = new LinkProbe(process, {
+    connect: () => ({ isClosed: false, ask, close: () => undefined }) as unknown as ClientConnection,
+    intervalMs: () => 10_000,
+    downAfterMs: 3000,
+    isBusy: () => false,
+    onResult: () => undefined,
+  });
+  // The first probe connects, and the second one measures the round trip.
+  for (const delayMs of [1, 1, row.replyMs]) {
+    replyMs = delayMs;
+    probe.probe();
+    world.advance(90);
   }
-  expect([...notes].filter((note) => note.includes('unreliable'))).toEqual([]);
+  process.pause();
+  world.advance(row.pauseMs);
+  process.resume();
+  world.advance(500);
+  expect(probe.history.stalls).toBe(row.stalls);
 });
