@@ -35,6 +35,9 @@ exports.loadBundle = function loadBundle(bundlePath, keeps = 'all') {
   if (process.versions.bun !== undefined || process.versions.deno !== undefined) return require(bundlePath);
   const module = { exports: {} };
   const run = compiledBundle(bundlePath, keeps).script.runInThisContext();
+  // Unused functions keep their code, because V8 would drop it after a few garbage collections, and a failover would compile it again.
+  // The flag is set only now, because a cache depends on the flags.
+  if (keeps === 'all') setFlagsFromString('--no-flush-bytecode');
   run.call(module.exports, module.exports, require, module, bundlePath, dirname(bundlePath));
   return module.exports;
 };

@@ -55,6 +55,29 @@ test('the first start writes a cache, and later starts use it', () => {
 });
 
 test.each([
+  ['all', 'kept'],
+  ['used', 'dropped'],
+])('with a cache of %s functions, the code of idle ones is %s in garbage collections', (keeps, expected) => {
+  const functions = Array.from({ length: 20_000 }, (_, index) => `function (a) { return a * ${index}; }`);
+  writeFileSync(bundle, `// 0123\nexports.functions = [${functions.join()}];\n`);
+  // Forced collections do not age the code, so the program causes ordinary ones.
+  const program = `
+    const { functions } = require(${JSON.stringify(LOADER)}).loadBundle(${JSON.stringify(bundle)}, '${keeps}');
+    for (const each of functions) each(1);
+    const codeBytes = () => v8.getHeapCodeStatistics().bytecode_and_metadata_size;
+    const bytesBefore = codeBytes();
+    const profiler = new v8.GCProfiler();
+    for (let collections = 0; collections < 10; ) {
+      profiler.start();
+      globalThis.garbage = Array.from({ length: 4 }, () => new Array(1e6).fill(0.5));
+      collections += profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact').length;
+    }
+    console.log(codeBytes() > bytesBefore / 2 ? 'kept' : 'dropped', functions.length);`;
+  const { stdout, stderr } = spawnSync(process.execPath, ['--eval', program], { encoding: 'utf8' });
+  expect({ stdout, stderr }).toEqual({ stdout: `${expected} 20000\n`, stderr: '' });
+});
+
+test.each([
   ['release of Node', "Object.defineProperty(process, 'version', { value: 'v20.10.0' });"],
   ['architecture', "Object.defineProperty(process, 'arch', { value: 'arm64' });"],
   ['platform', "Object.defineProperty(process, 'platform', { value: 'darwin' });"],
