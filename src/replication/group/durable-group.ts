@@ -385,10 +385,6 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return steadyClock.toMonotonic(untilMs);
   }
 
-  close(): void {
-    this.driver.close();
-  }
-
   /**
    * Runs an election, which shows whether this server may become master without losing an acknowledged write.
    * @param done gets the reason for a refusal, or null. After null, a promotion makes this server the leading master.

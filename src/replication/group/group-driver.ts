@@ -51,7 +51,6 @@ export class GroupDriver {
   private roleChanges = 0;
   private timer: Timer | null = null;
   private timerAtMs = Infinity;
-  private isClosed = false;
 
   constructor(
     private readonly effects: GroupEffects,
@@ -68,7 +67,6 @@ export class GroupDriver {
   }
 
   send(event: GroupEvent): void {
-    if (this.isClosed) return;
     if (event.kind === 'promoted' || event.kind === 'demoted') this.roleChanges++;
     const nowMs = this.effects.server.platform.clock.monotonicMs();
     const { persist, actions } = this.machine.step(event, nowMs, this.facts());
@@ -93,12 +91,6 @@ export class GroupDriver {
   onRecordInStream(record: GroupRecord): void {
     this.effects.history.term = storedTerm(record);
     this.effects.aof.requestMark();
-  }
-
-  close(): void {
-    this.isClosed = true;
-    this.timer?.cancel();
-    this.links.close();
   }
 
   private perform(action: GroupAction): void {
@@ -170,12 +162,11 @@ export class GroupDriver {
     const { server } = this.effects;
     const { roleChanges } = this;
     server.platform.timers.endOfTurn(() => {
-      if (!this.isClosed && this.roleChanges === roleChanges) run();
+      if (this.roleChanges === roleChanges) run();
     });
   }
 
   private sendInNewTurn(event: GroupEvent): void {
-    if (this.isClosed) return;
     this.effects.server.beginTurn();
     this.send(event);
   }

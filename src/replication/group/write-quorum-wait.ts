@@ -249,10 +249,6 @@ export class WriteQuorumWait implements ReplicaConfirmation {
     this.deactivate();
   }
 
-  close(): void {
-    this.timer?.cancel();
-  }
-
   /** Replies from before the start of durable mode do not wait. One of them is the reply to CONFIG SET. */
   private exemptPendingReplies(): void {
     for (const client of this.server.clients.all()) client.plainReplyBytes = client.reply.pendingBytes;

@@ -164,12 +164,6 @@ export class FullSync {
     for (const session of [...snapshot.senders.keys()]) session.client.close();
   }
 
-  close(): void {
-    this.delay?.cancel();
-    this.snapshot?.job?.abort();
-    this.snapshot = null;
-  }
-
   /** The snapshot plans for the waiting replicas. A replica that cannot hold the dataset is refused, and so keeps its own. */
   private planWaiting(): Map<ReplicaSession, SnapshotPlan> {
     const plans = new Map<ReplicaSession, SnapshotPlan>();
