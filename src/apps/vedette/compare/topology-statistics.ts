@@ -71,5 +71,6 @@ export function formatShare(share: number): string {
 
 /** `a, b and c` */
 export function listOf(names: readonly string[], conjunction = 'and'): string {
-  return [names.slice(0, -1).join(', '), names.at(-1)].filter(Boolean).join(` ${conjunction} `);
+  if (names.length < 2) return names.join('');
+  return `${names.slice(0, -1).join(', ')} ${conjunction} ${names.at(-1)}`;
 }

@@ -182,7 +182,8 @@ export class ConnectionTap implements Tap {
   private recordLibrary([, , field = '', value = '']: readonly string[]): void {
     const text = value.slice(0, READ_REPLY_BYTES);
     this.library = { ...this.library, [toLowerAscii(field) === 'lib-name' ? 'name' : 'version']: text };
-    const [{ name, version }, { libraries }] = [this.library, this.traffic];
+    const { name, version } = this.library;
+    const { libraries } = this.traffic;
     if (name !== '' && (version !== '' || !libraries.has(name))) libraries.set(name, this.library);
   }
 
