@@ -1,5 +1,6 @@
 /** The options with which `vedette status`, `load`, `history` and `watch` name a topology and log in to its members. */
 import { Option, type Command } from 'commander';
+import { MASTER_NAME } from '../../base/resp/well-known-names.js';
 import { LoginSource, type LoginFlags } from '../vedette-cli/logins.js';
 import type { HostAndPort } from '../../client/address.js';
 import { credentialsFromText } from '../../client/credentials.js';
@@ -67,10 +68,8 @@ export async function accessFrom(
   if (member !== undefined && seeds === undefined) {
     const access = await accessByAddress(platform, flags, membersOf(command), absentMember);
     const { name } = flags;
-    if (name === undefined || (access.reports === undefined && access.target.mode !== 'cluster'))
-      return access;
-    const { MASTER_NAME } = await import('../../member/components/configuration.js');
-    if (name === MASTER_NAME) return access;
+    const hasOneName = access.reports !== undefined || access.target.mode === 'cluster';
+    if (name === undefined || name === MASTER_NAME || !hasOneName) return access;
     throw new ServeError(
       'BAD_SETTING',
       `${member} has no master named ${name}. Omit --name, which selects among the masters of sentinels.`,

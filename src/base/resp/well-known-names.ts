@@ -3,6 +3,9 @@
 /** The client name that `vedette status`, the dashboard and backups give to their connections to the servers of `vedette serve`. */
 export const OBSERVER_NAME = 'vedette-observer';
 
+/** The name of the master at the Sentinel ports of `vedette serve`. */
+export const MASTER_NAME = 'mymaster';
+
 /** The channel on which Vedette's nodes publish the events of a failover. Redis and Valkey nodes do not. */
 export const FAILOVER_CHANNEL = '__vedette__:failover';
 

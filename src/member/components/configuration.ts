@@ -30,8 +30,6 @@ import {
   MAX_WATCHDOG_PERIOD_MS,
 } from '../timeouts.js';
 
-export const MASTER_NAME = 'mymaster';
-
 export interface ConfigurationInputs {
   readonly settings: MemberSettings;
   readonly users: InternalUsers;

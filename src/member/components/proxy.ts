@@ -23,7 +23,7 @@ import type { Routing } from '../model/proxy-routing.js';
 import type { AccessSettings, MemberSettings, ProxyMachine } from '../model/settings.js';
 import type { ProxyLogins, InternalUsers } from '../model/internal-users.js';
 import { COMMAND_TIMEOUT_MS } from '../timeouts.js';
-import { MASTER_NAME } from './configuration.js';
+import { MASTER_NAME } from '../../base/resp/well-known-names.js';
 
 class GroupProxy extends Proxy {
   constructor(

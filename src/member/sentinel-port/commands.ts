@@ -27,7 +27,7 @@ import { defaultPeriods } from '../../sentinel/timing-parameters.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandHandler, CommandSpec } from '../../engine/server/dispatch/command.js';
 import { addressOf, nameAt } from '../model/member-list.js';
-import { MASTER_NAME } from '../components/configuration.js';
+import { MASTER_NAME } from '../../base/resp/well-known-names.js';
 import type { MasterAnnouncer } from './master-announcer.js';
 import type { SentinelPortContext } from './context.js';
 import { fieldsOf, rankingOf, failoverSafetyOf } from './reply-fields.js';

@@ -22,7 +22,7 @@ import {
 } from '../directory/saved-configuration.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import type { Announcement, KnownReplica } from '../model/status-report.js';
-import { MASTER_NAME } from '../components/configuration.js';
+import { MASTER_NAME } from '../../base/resp/well-known-names.js';
 import { checkLeadership } from '../components/leadership-check.js';
 import { connectAs, type SentinelPortContext } from './context.js';
 

@@ -9,7 +9,7 @@ import type { GroupView } from '../decisions/group-view.js';
 import { addressOf, dataMembers, type MemberName } from '../model/member-list.js';
 import type { Announcement, ServerView } from '../model/status-report.js';
 import type { ComponentKind } from '../model/settings.js';
-import { MASTER_NAME } from '../components/configuration.js';
+import { MASTER_NAME } from '../../base/resp/well-known-names.js';
 import type { ShardView } from '../decisions/shard-view.js';
 import type { ExternalReplica } from './external-replica.js';
 import type { ExternalReplicas } from './external-replicas.js';

@@ -10,7 +10,7 @@ import { ACCEPTED_LOSS, describeRefusals } from '../../sentinel/events.js';
 import { refusalsOf } from '../../sentinel/failover/group-facts.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
-import { MASTER_NAME } from '../components/configuration.js';
+import { MASTER_NAME } from '../../base/resp/well-known-names.js';
 import { COMMAND_TIMEOUT_MS } from '../timeouts.js';
 import { connectAs, type SentinelPortContext } from './context.js';
 import { rankingOf } from './reply-fields.js';

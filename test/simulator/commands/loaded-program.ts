@@ -19,7 +19,6 @@ import '../../../src/apps/vedette/status/status.js';
 import '../../../src/apps/vedette/status/watch.js';
 import '../../../src/apps/vedette/verify/resync.js';
 import '../../../src/apps/vedette/verify/verify.js';
-import '../../../src/member/components/configuration.js';
 import '../../../src/operations/backup/following/index.js';
 import '../../../src/operations/backup/restoring/replay-server.js';
 import '../../../src/operations/backup/snapshot-rewriting.js';

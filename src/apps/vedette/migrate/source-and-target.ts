@@ -1,11 +1,10 @@
 /** Connects to the source and the target that the flags name. Neither side ever gets the other's password. */
 import type { Platform } from '../../../base/platform/platform.js';
-import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
+import { MASTER_NAME, OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import { formatAddress, parseAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import { credentialsFromText, namedLogin } from '../../../client/credentials.js';
 import type { InfoFields } from '../../../client/info.js';
 import type { MigrationRecord } from '../../../instance/migration/migration-record.js';
-import { MASTER_NAME } from '../../../member/components/configuration.js';
 import {
   nameAt,
   parseMemberName,

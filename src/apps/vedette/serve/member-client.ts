@@ -4,7 +4,7 @@ import { ClientConnection } from '../../../client/connection.js';
 import { credentialsFromText, type Credentials } from '../../../client/credentials.js';
 import { reasonOf } from '../../../client/errors.js';
 import { ReplyError } from '../../../client/reply.js';
-import type { MembersLoad } from '../../../operations/monitoring/load/topology-survey.js';
+import type { MembersLoad } from '../../../operations/monitoring/load/members-load.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';

@@ -1,7 +1,7 @@
 /** Queries the members of `vedette serve` for the latencies at their proxies, and for the slow log of their group. */
 import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
 import { enumerated } from '../../../base/text/format.js';
-import type { MembersLoad } from '../../../operations/monitoring/load/topology-survey.js';
+import type { MembersLoad } from '../../../operations/monitoring/load/members-load.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { addressOf, type MemberName } from '../../../member/model/member-list.js';

@@ -8,7 +8,7 @@ import { fieldsOfLines, numberIn, printableData, type Fields } from '../../../cl
 import type { InstanceProbe } from '../reading/instance-probe.js';
 import type { TopologySurvey } from '../reading/topology-survey.js';
 import type { ClientSource } from './workload-model.js';
-import type { SlowEntry } from './topology-survey.js';
+import type { SlowEntry } from './members-load.js';
 
 export interface Counts {
   readonly calls: number;

@@ -9,7 +9,7 @@ import { KeySearch } from './largest-key-search.js';
 import type { Load, SlowCommand } from './workload-model.js';
 import { ratesOf } from './rates.js';
 import { queryAllInfo, queryClients, querySlowLog, dataProbes, type Sample } from './counter-sample.js';
-import type { SlowEntry } from './topology-survey.js';
+import type { SlowEntry } from './members-load.js';
 
 /** Rates need two samples this far apart. Requests within this time get the same result. */
 const MIN_PERIOD_MS = 1000;

@@ -5,7 +5,7 @@ import type { Credentials } from '../../../client/credentials.js';
 import { SentinelLogins } from '../../../client/sentinel-logins.js';
 import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import { delay } from '../../../base/platform/delay.js';
-import type { MembersLoad } from '../load/topology-survey.js';
+import type { MembersLoad } from '../load/members-load.js';
 import { addressIn, listedReplicas, splitAddress } from '../../../client/printable-text.js';
 import type { ReportedGroup } from '../model/managed/reported-group.js';
 import { layoutServersIn } from './managed-server-addresses.js';

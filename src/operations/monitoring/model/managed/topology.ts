@@ -16,7 +16,7 @@ import {
 } from '../../../../client/printable-text.js';
 import type { Check } from '../../../../failover/failover-checks.js';
 import { majorityOf } from '../../../../failover/voting/vote-count.js';
-import { MASTER_NAME } from '../../../../member/components/configuration.js';
+import { MASTER_NAME } from '../../../../base/resp/well-known-names.js';
 import { addressOf } from '../../../../member/model/member-list.js';
 import { shardName } from '../../../../member/model/shard-layout.js';
 import { describeStall } from '../../../../member/model/stalled-command-report.js';

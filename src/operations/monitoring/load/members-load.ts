@@ -1,4 +1,4 @@
-/** None */
+/** The entries of a slow log, and the load that members report. */
 import type { ProxyLatencyCounts } from '../../../proxy/latencies.js';
 
 /** The texts are bytes. */
