@@ -33,7 +33,7 @@ function noFailover(): Directive<'yes' | 'no' | 'if-empty'> {
     const parsed = type.parse(args, context);
     return 'value' in parsed ? parsed : refused("argument must be 'yes' or 'no'");
   };
-  return { ...directive, type: { ...type, isChoice: false, parse } };
+  return { ...directive, type: { ...type, parse } };
 }
 
 export const clusterDirectives = {
