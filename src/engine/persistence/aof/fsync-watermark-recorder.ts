@@ -84,8 +84,9 @@ export class FsyncWatermarkRecorder {
       const knownBytes = this.increments.find((each) => each.sequence === sequence)?.syncedBytes ?? 0;
       if (sequence !== current?.sequence)
         return { sequence, syncedBytes: Math.max(knownBytes, sizeBytes ?? 0) };
-      if (sizeBytes !== null && sizeBytes < syncedFileBytes) this.reportTruncated(current, name);
-      else if (knownBytes > 0 && knownBytes < syncedFileBytes) this.probeForHole(current, name, knownBytes);
+      const isShort = sizeBytes !== null && sizeBytes < syncedFileBytes;
+      const hasGrown = knownBytes > 0 && knownBytes < syncedFileBytes;
+      if (isShort || (hasGrown && this.hasHole(name, knownBytes))) this.reportTruncated(current, name);
       return { sequence, syncedBytes: syncedFileBytes };
     });
     if (base?.sequence !== this.base.baseSequence) {
@@ -102,21 +103,22 @@ export class FsyncWatermarkRecorder {
 
   /**
    * Detects a truncation by another process. A write beyond the end of a truncated file restores its size, but leaves zeros where the
-   * earlier line end was.
+   * earlier line end was. The read is synchronous, because the last writes have just brought that page into the cache.
    */
-  private probeForHole(increment: OpenIncrement, name: string, earlierBytes: number): void {
-    // An unreadable file proves no truncation. The next load reports it.
-    this.server.platform.disk.open(this.directory.pathOf(name), 'read', (_error, handle) => {
-      handle?.seek(earlierBytes - 1);
-      handle?.read(1, (error, bytes) => {
-        handle.close(() => undefined);
-        if (error === null && bytes[0] !== LF) this.reportTruncated(increment, name);
-      });
-    });
+  private hasHole(name: string, earlierBytes: number): boolean {
+    try {
+      return (
+        this.server.platform.disk.readPartSync(this.directory.pathOf(name), earlierBytes - 1, 1)[0] !== LF
+      );
+    } catch (error) {
+      // An unreadable file proves no truncation. The next load reports it.
+      if (isSystemError(error)) return false;
+      throw error;
+    }
   }
 
   private reportTruncated(increment: OpenIncrement, name: string): void {
-    if (increment !== this.current || increment.isTruncated) return;
+    if (increment.isTruncated) return;
     increment.isTruncated = true;
     this.server.log.warning(`Another process has truncated ${name}. Rewriting the AOF from memory.`);
     this.onTruncated();
