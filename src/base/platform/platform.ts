@@ -459,6 +459,8 @@ export interface Watchdog {
   close(): void;
 }
 
+export type Workload = 'writes' | 'scripts';
+
 export interface WatchdogOptions {
   /**
    * An absolute path. The file has the line `what forWhom #digest/family` while one piece of work has lasted for the period. It stays if the
@@ -503,8 +505,8 @@ export interface Processes {
   blockingSleep(ms: number): void;
   /** Absent for a process within a process. */
   startWatchdog?(options: WatchdogOptions): Watchdog;
-  /** Lowers the thresholds of the optimizing compiler. Absent for a process within a process. */
-  optimizeEarly?(): void;
+  /** Lowers the thresholds of the optimizing compilers, at the first call for a workload. Absent for a process within a process. */
+  optimizeEarly?(workload: Workload): void;
   /** The CPU seconds used by this process. */
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** The CPU quota of this process's container or service, in cores; Infinity without one. */

@@ -104,7 +104,7 @@ export class Scripting implements EngineHost {
   createEngine(): ScriptEngine {
     const { server } = this;
     const { processes, random } = server.platform;
-    processes.optimizeEarly?.();
+    processes.optimizeEarly?.('scripts');
     const heap = new Heap(() => server.memory.process.scriptLimitBytes);
     const engine = new ScriptEngine(
       heap,

@@ -458,6 +458,7 @@ export class Server {
     this.cronRuns++;
     const { nowMs } = this;
     this.statistics.sample(nowMs);
+    if (this.keyspace.dirty > 0) this.platform.processes.optimizeEarly?.('writes');
     this.keyspace.clearEntries();
     this.memory.check();
     this.compaction.check();

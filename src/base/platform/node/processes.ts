@@ -15,6 +15,7 @@ import type {
   Processes,
   Watchdog,
   WatchdogOptions,
+  Workload,
 } from '../platform.js';
 import { optimizeEarly } from './jit-tuning.js';
 import { blockingSleep } from './blocking-sleep.js';
@@ -85,8 +86,8 @@ export class NodeProcesses implements Processes {
     blockingSleep(ms);
   }
 
-  optimizeEarly(): void {
-    optimizeEarly();
+  optimizeEarly(workload: Workload): void {
+    optimizeEarly(workload);
   }
 
   startWatchdog(options: WatchdogOptions): Watchdog {
