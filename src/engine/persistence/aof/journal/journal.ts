@@ -81,6 +81,7 @@ export class Journal {
       return false;
     }
     segment.endPosition = position + write.length;
+    // The fsync is asynchronous, although a blocking one is a few percent cheaper, because the server must be able to report a hung disk.
     segment.handle.sync(this.afterSync);
     return true;
   }
