@@ -59,6 +59,9 @@ import { ServerTls } from './tls/server-tls.js';
 import type { BufferSource } from '../../base/resp/shared-buffer.js';
 import { allocateBuffer, freeBlock } from '../../data/keyspace/store/block-allocator.js';
 
+/** After this many changes the code of writes is worth optimizing early. An idle replica counts one for each full resynchronization. */
+const BUSY_CHANGES = 100;
+
 export interface ServerDependencies {
   readonly platform: Platform;
   readonly config: ServerConfig;
@@ -458,7 +461,7 @@ export class Server {
     this.cronRuns++;
     const { nowMs } = this;
     this.statistics.sample(nowMs);
-    if (this.keyspace.dirty > 0) this.platform.processes.optimizeEarly?.('writes');
+    if (this.keyspace.dirty >= BUSY_CHANGES) this.platform.processes.optimizeEarly?.('writes');
     this.keyspace.clearEntries();
     this.memory.check();
     this.compaction.check();
