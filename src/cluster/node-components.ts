@@ -149,7 +149,8 @@ export function createNodeComponents(foundation: NodeFoundation) {
   });
   const slotRecovery = new SlotRecovery(context, bus, messenger);
   const shardEpoch = new ShardEpoch({ context, committedSlots, confirmation, messenger, scheduler });
-  const disputes = new SlotClaimConflicts({
+  const disputes: SlotClaimConflicts = new SlotClaimConflicts({
+    grantedSlots: () => slotMigrations.grantedSlots,
     server,
     context,
     group,

@@ -7,6 +7,7 @@
  *   dataset, the founding of an empty group, and the state of backups.
  *
  * Keep what only the previous version needs in a file `version-N.ts` beside its protocol, so that the next release can delete it.
+ * The exceptions are two checks for servers without migration routes, in operations/migration/forward.ts and proxy/servers/monitored-server.ts.
  * test/unit/failover/protocol-version.test.ts fails when a message changes, so that no change passes without a decision.
  */
 export const PROTOCOL_VERSION = 8;

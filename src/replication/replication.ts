@@ -63,8 +63,8 @@ export interface ReplicationDependencies {
 const LAST_RESORT_PRIORITY = 2 ** 31 - 1;
 
 export class Replication {
-  readonly portTable = new PortTable<ReplicationPorts>({ cluster: null, sessions: null, migration: null });
-  readonly ports = this.portTable.ports;
+  readonly portTable: PortTable<ReplicationPorts>;
+  readonly ports: Readonly<ReplicationPorts>;
   readonly datasetListeners: ((event: DatasetEvent) => void)[] = [];
   readonly history: History;
   readonly translated: TranslatedReplicationStream;
@@ -93,6 +93,12 @@ export class Replication {
   constructor(dependencies: ReplicationDependencies) {
     const { server, persistence } = dependencies;
     this.server = server;
+    this.portTable = new PortTable<ReplicationPorts>(server, {
+      cluster: null,
+      sessions: null,
+      migration: null,
+    });
+    this.ports = this.portTable.ports;
     this.aof = persistence.aof;
     this.turnEnd = new EndOfTurnFlush(server, this);
     this.periodicWork = new PeriodicWork(server, this);
@@ -101,10 +107,14 @@ export class Replication {
     this.history = new History(
       (length) => random.hex(length),
       () => server.config.values['repl-backlog-size'],
-      turnEnd.onStreamAppended,
+      {
+        onAppend: turnEnd.onStreamAppended,
+        onBarrier: (kind, barrier) => this.replicas.stopBefore(this.history, kind, barrier),
+        onNewBacklog: () => this.diskBacklog.recorder.attach(),
+        firstOffsetOnDisk: () => this.diskBacklog.firstResumableOffset,
+      },
     );
     this.replicas = new Replicas(server, () => turnEnd.signalProgress());
-    this.replicas.guard(this.history);
     this.batches = new ReplicationBatcher(server, this.history.stream, this.replicas);
     server.closeListeners.push(() => this.batches.close());
     this.diskBacklog = new DiskBacklog(server, this.aof, this.history, this.replicas, () => this.group);
@@ -146,7 +156,7 @@ export class Replication {
         for (const listener of this.datasetListeners) listener(event);
       },
     });
-    this.acknowledged = new WriteQuorumWait(server, this.history, this.replicas);
+    this.acknowledged = new WriteQuorumWait(server, this.history, this.replicas, () => this.group);
     this.backpressure = new Backpressure(server, this.history.stream, this.replicas, this.acknowledged);
     this.waiters = new AckWaiters(server, this.replicas, persistence.aof, () => turnEnd.requestAcks());
     server.divergenceListeners.push(() => {
@@ -190,7 +200,6 @@ export class Replication {
       },
     });
     this.group = this.createGroup(persistence);
-    this.acknowledged.group = this.group;
     this.consistency = new Consistency(server, this, persistence.snapshots);
     this.installPorts(persistence);
     this.register();
@@ -447,7 +456,6 @@ export class Replication {
 
   private installPorts(persistence: Persistence): void {
     const { server, history, translated, replicas, diskBacklog } = this;
-    server.portTables.push(this.portTable);
     server.portTable.install('replication', {
       memory: () =>
         replicationMemory(history, translated.history, replicas, diskBacklog.recorder.unrecordedBytes),

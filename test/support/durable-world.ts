@@ -64,7 +64,8 @@ export class DurableWorld {
       servesAlone: false,
       record: recordOf(replicas, acknowledgements),
     };
-    for (const server of [this.master, ...this.replicas]) server.replication.acknowledged.group = this.group;
+    for (const { replication } of [this.master, ...this.replicas])
+      Object.defineProperty(replication.acknowledged, 'group', { value: this.group });
     for (const replica of this.replicas) this.world.follow(replica, this.master);
     this.nameMembers();
   }

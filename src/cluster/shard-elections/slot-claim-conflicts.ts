@@ -31,6 +31,8 @@ export interface SlotDisputesDependencies {
   readonly completedImports: CompletedSlotImports;
   readonly messenger: BusMessageSender;
   readonly scheduler: WorkScheduler;
+  /** The slots granted to another master. Only the outcome of their migration decides who owns them (slot-migration/ownership-transfer-resolver.ts). */
+  readonly grantedSlots: () => SlotSet;
 }
 
 interface Claim {
@@ -39,8 +41,6 @@ interface Claim {
 }
 
 export class SlotClaimConflicts {
-  /** The slots granted to another master. Only the outcome of their migration decides who owns them (slot-migration/ownership-transfer-resolver.ts). */
-  grantedSlots: () => SlotSet = () => new SlotSet();
   private readonly claims = new Map<KnownNode, Claim>();
   private readonly queries = new Map<KnownNode, SlotOwnerQuery>();
   private nextQueryMs = 0;
@@ -98,7 +98,9 @@ export class SlotClaimConflicts {
   }
 
   private ownedAmong(slots: SlotSet): SlotSet {
-    return slots.intersection(this.dependencies.context.view.myself.slots).difference(this.grantedSlots());
+    return slots
+      .intersection(this.dependencies.context.view.myself.slots)
+      .difference(this.dependencies.grantedSlots());
   }
 
   private queryClaimant(claimant: KnownNode, claim: Claim): void {

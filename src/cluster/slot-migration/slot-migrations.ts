@@ -32,7 +32,6 @@ export class SlotMigrations {
     this.grant = new PendingOwnershipTransfer(dependencies, (grant, slots) =>
       this.dropMovedKeys(grant, slots),
     );
-    dependencies.disputes.grantedSlots = () => this.grant.slots;
     this.imports = new SlotImports(
       dependencies,
       (entry) => this.add(entry),
@@ -46,6 +45,10 @@ export class SlotMigrations {
     server.closeListeners.push(() => {
       for (const job of [...this.exports]) job.abandon('this node stops');
     });
+  }
+
+  get grantedSlots(): SlotSet {
+    return this.grant.slots;
   }
 
   /** Whether slots are granted to another node. No replica may take over from this master until their owner is known. */

@@ -49,7 +49,6 @@ export class FileOrder {
   ) {
     saving.beginListeners.push(() => this.#onSaveBegin());
     saving.endListeners.push((isSaved) => this.#onSaveEnd(isSaved));
-    aof.directory.onNewBase = (isSavedSince) => this.#onNewBase(isSavedSince);
     aof.switchListeners.push(() => this.#onSwitch());
   }
 
@@ -148,7 +147,7 @@ export class FileOrder {
   }
 
   /** @param isSavedSince a save has begun after the base's point in time */
-  #onNewBase(isSavedSince: boolean): void {
+  onNewBase(isSavedSince: boolean): void {
     const { appendonly } = this.server.config.values;
     if (this.#relation === 'current') return;
     const isCurrent = appendonly && this.aof.isOpen;

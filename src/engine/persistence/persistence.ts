@@ -16,7 +16,7 @@ import { FileOrder, type StartFile } from './file-order.js';
 import { followFreeSpace } from './free-space.js';
 import { Loading } from './loading.js';
 import type { SnapshotFacts } from './loading/keyspace-loader.js';
-import { ABSENT_PORTS } from './ports.js';
+import { type PersistencePorts, ABSENT_PORTS } from './ports.js';
 import { decodeFunctionsPayload, DumpEncoder, encodeFunctionsPayload } from './rdb/dump-payload.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';
 import { RescuedFiles } from './rescued-files/rescued-files.js';
@@ -26,7 +26,7 @@ import { Snapshots } from './snapshots.js';
 import { TemporaryFiles } from './temporary-files.js';
 
 export class Persistence {
-  readonly portTable = new PortTable(ABSENT_PORTS);
+  readonly portTable: PortTable<PersistencePorts>;
   readonly snapshots: Snapshots;
   readonly saving: Saving;
   readonly loading: Loading;
@@ -42,8 +42,8 @@ export class Persistence {
   private isAofOnlyLoaded = false;
 
   constructor(private readonly server: Server) {
+    this.portTable = new PortTable(server, ABSENT_PORTS);
     const { ports } = this.portTable;
-    server.portTables.push(this.portTable);
     this.snapshots = new Snapshots(server, ports);
     this.loading = new Loading(server);
     this.temporaries = new TemporaryFiles(server);
@@ -58,6 +58,7 @@ export class Persistence {
       this.temporaries,
       this.locks,
       this.rescuedFiles,
+      (isSavedSince) => this.order.onNewBase(isSavedSince),
     );
     this.saving = new Saving(server, this.snapshots, this.temporaries, this.rescuedFiles);
     this.order = new FileOrder(server, this.aof, this.saving, this.locks);

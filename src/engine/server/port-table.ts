@@ -13,12 +13,17 @@ export type Provider =
   | 'migration'
   | 'administration';
 
-export class PortTable<Ports extends Partial<Record<Provider, object | null>>> {
+export interface PortStatus {
+  readonly missing: readonly string[];
+}
+
+export class PortTable<Ports extends Partial<Record<Provider, object | null>>> implements PortStatus {
   private readonly entries: Ports;
   private readonly uninstalled: Set<string>;
 
   /** @param absent the behavior without each provider */
-  constructor(absent: Ports) {
+  constructor(server: { readonly portTables: PortStatus[] }, absent: Ports) {
+    server.portTables.push(this);
     this.entries = { ...absent };
     this.uninstalled = new Set(Object.keys(absent));
   }

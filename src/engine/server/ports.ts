@@ -5,6 +5,7 @@ import type { Administration } from './administration-hooks.js';
 import type { Client } from './clients/client.js';
 import type { ClusterMessaging } from './cluster-messaging.js';
 import type { SlotRules } from './dispatch/cluster-slot-rules.js';
+import type { UnitOwner } from './dispatch/propagation.js';
 import {
   NO_SCRIPT_MEMORY,
   type FunctionLibraries,
@@ -13,6 +14,7 @@ import {
 } from './function-libraries.js';
 import type { TargetCopies } from './keys/migration-duplicate-keys.js';
 import type { Provider } from './port-table.js';
+import type { RetainedMessages } from './retained-pubsub-messages.js';
 
 export interface PersistencePort {
   /** The payload for RESTORE of a value, which may be frozen. */
@@ -64,12 +66,18 @@ export interface ClusterPort {
   onStandstill(): void;
 }
 
+export interface SessionsPort {
+  readonly unit: UnitOwner;
+  readonly messages: RetainedMessages;
+}
+
 export interface ServerPorts {
   persistence: PersistencePort | null;
   scripting: ScriptingPort;
   keyTransfer: KeyTransferPort;
   replication: ReplicationPort;
   cluster: ClusterPort | null;
+  sessions: SessionsPort | null;
   administration: Administration | null;
 }
 
@@ -86,6 +94,7 @@ export const ABSENT_PORTS: ServerPorts = {
     failoverChecks: () => [],
   },
   cluster: null,
+  sessions: null,
   administration: null,
 };
 

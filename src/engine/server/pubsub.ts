@@ -37,8 +37,6 @@ const NO_CLIENTS: ReadonlySet<Client> = new Set();
 export class PubSub {
   /** Counts the calls of PUBLISH and SPUBLISH, so that a session can tell whether a script has published. */
   publishedCount = 0;
-  /** The retained messages; null on a sentinel. */
-  retained: RetainedMessages | null = null;
   /**
    * The internal channels of this server's group. Empty on a plain server. A pattern that begins with a wildcard gets no message from them.
    */
@@ -48,6 +46,15 @@ export class PubSub {
   readonly shardChannels: SubscriberMap = new BytesMap();
   /** Components of this server that read the messages of a channel. */
   private readonly observers = new Map<string, (message: string) => void>();
+
+  constructor(
+    private readonly ports: { readonly sessions: { readonly messages: RetainedMessages } | null },
+  ) {}
+
+  /** The retained messages; null on a sentinel. */
+  get retained(): RetainedMessages | null {
+    return this.ports.sessions?.messages ?? null;
+  }
 
   subscribe(client: Client, kind: SubscriptionKind, name: string): void {
     if (client.listener !== null) this.retained?.beforeChange(client);

@@ -45,7 +45,7 @@ import { encodingLimitsOf } from './memory/encoding-limits.js';
 import { MemoryUsage } from './memory/memory-usage.js';
 import { SlotDeletion } from './memory/slot-deletion.js';
 import { PersistenceStatus } from './persistence-status.js';
-import { PortTable, type Provider } from './port-table.js';
+import { PortTable, type PortStatus, type Provider } from './port-table.js';
 import { ABSENT_PORTS } from './ports.js';
 import { PubSub } from './pubsub.js';
 import { Shutdown } from './shutdown.js';
@@ -87,6 +87,11 @@ const COMMAND_LIMITS = [
 ] as const;
 
 export class Server {
+  /** The tables that {@link start} checks: the server's, and those of its components. */
+  readonly portTables: PortStatus[] = [];
+  readonly portTable = new PortTable(this, ABSENT_PORTS);
+  readonly ports = this.portTable.ports;
+
   readonly platform: Platform;
   readonly knobs: Knobs;
   readonly config: ServerConfig;
@@ -106,7 +111,7 @@ export class Server {
   readonly propagation: Propagation;
   readonly gates = new CommandGates();
   readonly heldReplies = new RepliesAwaitingDurability();
-  readonly pubsub = new PubSub();
+  readonly pubsub = new PubSub(this.ports);
   readonly notifications: Notifications;
   readonly blocking: Blocking;
   readonly pause: ClientPause;
@@ -132,11 +137,6 @@ export class Server {
   readonly info = new Info();
   readonly monitors = new Set<Client>();
   readonly tls: ServerTls;
-
-  readonly portTable = new PortTable(ABSENT_PORTS);
-  readonly ports = this.portTable.ports;
-  /** The tables that {@link start} checks. A component that has ports of its own adds its table. */
-  readonly portTables: { readonly missing: readonly string[] }[] = [this.portTable];
 
   role: 'master' | 'replica' = 'master';
   /** Wall-clock time of this turn of the event loop. */
@@ -209,7 +209,7 @@ export class Server {
       free: freeBlock,
     };
     this.chunkPool = new ChunkPool(this.buffers);
-    this.propagation = new Propagation(this.buffers);
+    this.propagation = new Propagation(this.ports, this.buffers);
     this.steadyClock = new SteadyClock(dependencies.platform.clock);
     this.expiryClock = new ExpiryClock(dependencies.platform.clock);
     this.config = dependencies.config;

@@ -77,7 +77,9 @@ interface Running {
 
 export class Shutdown {
   /** Ends the process, or only this server if the process has several. */
-  exit: () => void = () => undefined;
+  exit: () => void = () => {
+    throw new Error('the launcher of this server has not said how it exits');
+  };
 
   private readonly participants: ShutdownParticipant[] = [];
   private running: Running | null = null;

@@ -35,7 +35,7 @@ export type RestoreRequest = Shaped<typeof restoreRequestShape>;
 
 export class ManagedDatasetIdentity implements Gate {
   readonly rank = GateRank.Withheld;
-  /** The parsed `dataset-state`; null under a member of an earlier release. */
+  /** The parsed `dataset-state`; null while the directive is empty or invalid. */
   state: DatasetDirective | null = null;
   /** The restore clients that wait for their new branch. The member handles them one at a time. */
   private readonly requests = new Map<Client, RestoreRequest>();

@@ -115,7 +115,7 @@ export class ManagedServer implements Administration {
     this.gate.close('start');
     server.portTable.install('administration', this);
     this.dataset = new ManagedDatasetIdentity(server, replication);
-    this.view = new ServerStateReporter(server, replication, this.channel, this.dataset);
+    this.view = new ServerStateReporter(server, replication, this.channel, this.dataset, cluster);
     server.commands.registerUnlisted({
       name: MEMBER_COMMAND,
       summary: 'Exchanges users and settings with the member of this server.',

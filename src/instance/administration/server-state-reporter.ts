@@ -30,8 +30,6 @@ const SHOWN_DIRECTIVES = [
 ] as const;
 
 export class ServerStateReporter {
-  /** Set in cluster mode. The member sends CLUSTER NODES right after `MEMBER READ`, so cluster changes trigger a notice too. */
-  cluster: Pick<Cluster, 'view' | 'replicatedSlots'> | null = null;
   rewriteDeferredAtMs = -Infinity;
   private revision = 0;
   private configChanges = 0;
@@ -46,6 +44,8 @@ export class ServerStateReporter {
     private readonly replication: Replication,
     private readonly channel: MemberChannel,
     private readonly dataset: ManagedDatasetIdentity,
+    /** Null outside cluster mode. The member sends CLUSTER NODES right after `MEMBER READ`, so cluster changes trigger a notice too. */
+    private readonly cluster: () => Pick<Cluster, 'view' | 'replicatedSlots'> | null,
   ) {
     this.load = new LoadMetrics(server);
     this.slowLog = new SlowLogFeed(server);
@@ -112,7 +112,7 @@ export class ServerStateReporter {
     info.field('change_count', this.server.keyspace.dirty);
     const { restoreRequest } = this.dataset;
     if (restoreRequest !== '') info.field('restore_request', restoreRequest);
-    const slots = this.cluster?.replicatedSlots ?? null;
+    const slots = this.cluster()?.replicatedSlots ?? null;
     if (slots !== null) info.field('replicated_slots', formatRanges(slots));
     return info.toString();
   }
@@ -135,10 +135,10 @@ export class ServerStateReporter {
   private get fitnessFields(): Record<string, boolean | number | string> {
     const { config, fsyncStall, steadyNowMs } = this.server;
     const { values } = config;
-    const zone = values[this.cluster === null ? 'durable-preferred-zone' : 'cluster-preferred-zone'];
+    const zone = values[this.cluster() === null ? 'durable-preferred-zone' : 'cluster-preferred-zone'];
     return {
       in_preferred_zone: zone !== '' && zone === values['availability-zone'],
-      never_fails_over: this.cluster !== null && values['cluster-replica-no-failover'] === 'yes',
+      never_fails_over: this.cluster() !== null && values['cluster-replica-no-failover'] === 'yes',
       is_outvoted: this.replication.consistency.isOutvoted,
       leads_by_order: this.replication.group.status().wasPromotedOnRequest,
       clock_correction_ms: this.server.expiryClock.correctionMs ?? '',
@@ -186,7 +186,7 @@ export class ServerStateReporter {
       group.hasStarted,
       this.configChanges,
       this.server.expiryClock.correctionMs,
-      this.cluster?.view.fingerprint,
+      this.cluster()?.view.fingerprint,
       this.slowLog.revision,
       this.dataset.restoreRequest,
       this.server.runQueue.overload?.command,

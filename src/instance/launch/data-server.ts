@@ -76,10 +76,7 @@ export function composeDataServer(dependencies: ServiceDependencies): DataServic
   cluster = nodes === null ? null : new Cluster({ server, replication, persistence, nodes });
   if (cluster === null) registerCommandsWithoutCluster(server);
   else registerClusterCommands(server, cluster.actions, cluster.serverPort());
-  if (managed !== null) {
-    managed.view.cluster = cluster;
-    server.clients.internalTraffic.hide();
-  }
+  if (managed !== null) server.clients.internalTraffic.hide();
   server.acl.loadAtStart(lines.users);
   renameCommands(server, lines.renamedCommands);
   return {

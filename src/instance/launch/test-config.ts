@@ -121,7 +121,7 @@ function withoutWrites(disk: Disk): Disk {
 
 function* fileProblems(
   { disk, tls }: Platform,
-  { values }: ServerConfig,
+  { values, isDurable }: ServerConfig,
   { locations }: LoadedLines,
 ): Iterable<ConfigFileError> {
   const naming = (text: string): ConfigLine | null =>
@@ -129,8 +129,7 @@ function* fileProblems(
       ([name, { args }]) => name.startsWith('tls-') && text.includes(`: ${textFromBytes(args[1])}`),
     )?.[1] ?? null;
   try {
-    if (values['min-replicas-to-acknowledge'] > 0)
-      new GroupStateFile(disk, textFromBytes(values['durable-group-file'])).read();
+    if (isDurable) new GroupStateFile(disk, textFromBytes(values['durable-group-file'])).read();
   } catch (error) {
     if (!(error instanceof GroupFileError)) throw error;
     yield new ConfigFileError(bytesFromText(error.message), locations.get('durable-group-file') ?? null);

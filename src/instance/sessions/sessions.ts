@@ -86,7 +86,7 @@ export class Sessions implements RecorderOwner {
       new SharedMarkWriter(server.knobs.sessionSharedMarkBytes),
     );
     this.messages = new MessageBacklogController(server, replication);
-    server.propagation.owner = this.unit;
+    server.portTable.install('sessions', { unit: this.unit, messages: this.messages });
     server.info.add(INFO_ORDER.sessions, this.infoSection());
     server.cronTasks.push(() => this.tick());
     server.clientCloseListeners.push((client) => this.detach(client));

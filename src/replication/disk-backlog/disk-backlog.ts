@@ -68,10 +68,13 @@ export class DiskBacklog {
     const { config } = server;
     this.recorder = new ReplicationStreamRecorder(history, server.knobs);
     aof.openListeners.push(() => this.recordEarlierReplicas());
-    history.firstOffsetOnDisk = () => (aof.isComplete ? this.firstOffset : Infinity);
     config.follow(['repl-backlog-disk-size'], () =>
       this.recorder.setEnabled(config.values['repl-backlog-disk-size'] > 0),
     );
+  }
+
+  get firstResumableOffset(): number {
+    return this.aof.isComplete ? this.firstOffset : Infinity;
   }
 
   /** Gives a replica the stream after an offset. If that fails, the replica is disconnected, and its next request is refused. */

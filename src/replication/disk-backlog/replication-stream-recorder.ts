@@ -47,9 +47,7 @@ export class ReplicationStreamRecorder implements AofBacklog {
   constructor(
     private readonly history: History,
     private readonly knobs: Knobs,
-  ) {
-    history.stream.onNewBacklog = () => this.attach();
-  }
+  ) {}
 
   /** The bytes of the stream that wait for a mark. */
   get unrecordedBytes(): number {
@@ -160,7 +158,7 @@ export class ReplicationStreamRecorder implements AofBacklog {
     return indexLines(this.spans, this.history.forksBefore(replid));
   }
 
-  private attach(): void {
+  attach(): void {
     if (this.isAtEndOfStream) this.openCursor();
     else this.restartIndex();
   }

@@ -44,29 +44,10 @@ export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
   excusedUntilMs?(waitingSinceMs: number): number;
 }
 
-const NO_GROUP: AcknowledgingGroup = {
-  isEnabled: false,
-  isLeading: false,
-  isCampaigningMaster: false,
-  limitOffset: Infinity,
-  awaitsWitness: false,
-  isBlockedByDisk: false,
-  expectsReplicas: false,
-  isIsolated: false,
-  requestsReplacement: false,
-  disconnectsClients: false,
-  servesAlone: false,
-  record: null,
-  requirements: [],
-};
-
 const UNCONFIRMED =
   'UNCONFIRMED The outcome is unknown: too few replicas have confirmed it in time. It may or may not have taken effect.';
 
 export class WriteQuorumWait implements ReplicaConfirmation {
-  /** The durable group, set by `Replication`. A change of its state takes effect at the end of the turn, or with {@link update}. */
-  group: AcknowledgingGroup = NO_GROUP;
-
   nowMs = 0;
   requiredOffset = 0;
   reachedOffset = 0;
@@ -105,6 +86,7 @@ export class WriteQuorumWait implements ReplicaConfirmation {
     private readonly server: Server,
     private readonly history: History,
     private readonly replicas: Replicas,
+    private readonly getGroup: () => AcknowledgingGroup,
   ) {
     // The first replies are made before the first update.
     const { config, heldReplies } = server;
@@ -112,6 +94,11 @@ export class WriteQuorumWait implements ReplicaConfirmation {
     config.follow(['min-replicas-to-acknowledge'], () => {
       heldReplies.sparesPlainReplies = config.isDurable;
     });
+  }
+
+  /** A change of the group's state takes effect at the end of the turn, or with {@link update}. */
+  get group(): AcknowledgingGroup {
+    return this.getGroup();
   }
 
   get confirmedMs(): number {

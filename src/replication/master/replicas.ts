@@ -11,7 +11,8 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 import type { History } from '../stream/history.js';
 import type { Offset } from '../ids-and-offsets.js';
-import { readerOfKind } from './replica-capabilities.js';
+import type { Barrier } from '../stream/compatibility-barriers.js';
+import { readerOfKind, type LimitedKind } from './replica-capabilities.js';
 import type { ReplicaSession } from './replica-session.js';
 
 type ServerParts = Pick<Server, 'clients' | 'config' | 'log' | 'statistics' | 'steadyNowMs'>;
@@ -82,17 +83,15 @@ export class Replicas {
   }
 
   /** Stops the replicas of a history before a command that they cannot execute. {@link feed} disconnects them. */
-  guard(history: History): void {
-    history.stream.barriers.onBarrier = (kind, { description }) => {
-      for (const session of this.receivers) {
-        if (session.kind !== kind || session.history !== history || session.isStopped) continue;
-        session.isStopped = true;
-        this.server.log.warning(
-          `Disconnecting replica ${session.name}, because ${readerOfKind(kind).name} cannot execute ${description}. ` +
-            'It needs a full resynchronization.',
-        );
-      }
-    };
+  stopBefore(history: History, kind: LimitedKind, { description }: Barrier): void {
+    for (const session of this.receivers) {
+      if (session.kind !== kind || session.history !== history || session.isStopped) continue;
+      session.isStopped = true;
+      this.server.log.warning(
+        `Disconnecting replica ${session.name}, because ${readerOfKind(kind).name} cannot execute ${description}. ` +
+          'It needs a full resynchronization.',
+      );
+    }
   }
 
   /**

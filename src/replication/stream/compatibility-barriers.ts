@@ -13,11 +13,14 @@ export interface Barrier {
   readonly description: string;
 }
 
+/** Called for each kind that cannot execute a command, before the command can be sent. */
+export type BarrierListener = (kind: LimitedKind, barrier: Barrier) => void;
+
 export class CompatibilityBarriers {
-  /** Called for each kind that cannot execute a command, before the command can be sent. */
-  onBarrier: (kind: LimitedKind, barrier: Barrier) => void = () => undefined;
   private readonly commands = new ReplicaIncompatibleCommands();
   private readonly last = new Map<ReplicaKind, Barrier>();
+
+  constructor(private readonly onBarrier: BarrierListener) {}
 
   /** @param offset the offset of the command's last byte */
   examine(bytes: Buffer, start: number, end: number, offset: number): void {

@@ -18,7 +18,7 @@ import {
   type ReplicationId,
 } from '../ids-and-offsets.js';
 import { isSameHistory } from '../replica/handshake.js';
-import { OutgoingStream } from './outgoing-stream.js';
+import { OutgoingStream, type StreamOwner } from './outgoing-stream.js';
 import {
   decidePsync,
   type BacklogWindow,
@@ -28,12 +28,15 @@ import {
 
 const MAX_ANCESTORS = 32;
 
+export interface HistoryOwner extends StreamOwner {
+  /** The lowest replica offset from which the AOF can serve a partial resynchronization; Infinity if it can serve none. */
+  firstOffsetOnDisk(): number;
+}
+
 export class History {
   readonly stream: OutgoingStream;
   /** The term of the last membership record of a durable group in this history, in its stored form (failover/durable/history-position.ts). */
   term: string | undefined = undefined;
-  /** The lowest replica offset from which the AOF can serve a partial resynchronization. */
-  firstOffsetOnDisk: () => number = () => Infinity;
   private current: Identity;
   /** The history that the append-only log had when it was opened. */
   private logged: Identity | null = null;
@@ -46,14 +49,18 @@ export class History {
     private readonly randomHex: (length: number) => string,
     /** `repl-backlog-size` */
     private readonly backlogSizeBytes: () => number,
-    onAppend: () => void,
+    private readonly owner: HistoryOwner,
   ) {
-    this.stream = new OutgoingStream(onAppend);
+    this.stream = new OutgoingStream(owner);
     this.current = newHistory(this.freshId());
   }
 
   get identity(): Identity {
     return this.current;
+  }
+
+  firstOffsetOnDisk(): number {
+    return this.owner.firstOffsetOnDisk();
   }
 
   get offset(): Offset {

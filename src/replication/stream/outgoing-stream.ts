@@ -12,7 +12,7 @@ import type { SharedBuffer } from '../../base/resp/shared-buffer.js';
 import type { PropagationSink } from '../../engine/server/dispatch/propagation.js';
 import { Backlog } from './backlog.js';
 import { advance, START, type Offset } from '../ids-and-offsets.js';
-import { CompatibilityBarriers } from './compatibility-barriers.js';
+import { CompatibilityBarriers, type BarrierListener } from './compatibility-barriers.js';
 
 /** Lower case, as in Redis. */
 export const PING = Buffer.from('*1\r\n$4\r\nping\r\n', 'latin1');
@@ -24,11 +24,16 @@ const HEARTBEATS_BYTES = 8192;
 /** No database is selected, so SELECT must precede the next command. */
 const NONE = -1;
 
+export interface StreamOwner {
+  readonly onAppend: () => void;
+  readonly onBarrier: BarrierListener;
+  /** Called when the backlog was created, emptied or dropped. */
+  readonly onNewBacklog: () => void;
+}
+
 export class OutgoingStream implements PropagationSink {
   readonly destination = 'replicas';
-  readonly barriers = new CompatibilityBarriers();
-  /** Called when the backlog was created, emptied or dropped. */
-  onNewBacklog: () => void = () => undefined;
+  readonly barriers: CompatibilityBarriers;
   /** The offset after the last PING, REPLCONF GETACK or membership record. */
   lastControlOffset: Offset = START;
   /** The offset after the last large command of this master. */
@@ -41,7 +46,9 @@ export class OutgoingStream implements PropagationSink {
   private selected = NONE;
   private readonly selectCommands: Buffer[] = [];
 
-  constructor(private readonly onAppend: () => void) {}
+  constructor(private readonly owner: StreamOwner) {
+    this.barriers = new CompatibilityBarriers(owner.onBarrier);
+  }
 
   get backlog(): Backlog | null {
     return this.currentBacklog;
@@ -81,7 +88,7 @@ export class OutgoingStream implements PropagationSink {
   createBacklog(sizeBytes: number): void {
     if (this.currentBacklog !== null) return;
     this.currentBacklog = new Backlog(sizeBytes, this.offset);
-    this.onNewBacklog();
+    this.owner.onNewBacklog();
   }
 
   /** No cursor may be open. */
@@ -89,7 +96,7 @@ export class OutgoingStream implements PropagationSink {
     this.offsetWithoutBacklog = this.offset;
     this.currentBacklog?.abandon();
     this.currentBacklog = null;
-    this.onNewBacklog();
+    this.owner.onNewBacklog();
   }
 
   /** Continues at another offset, because the dataset was replaced. An existing backlog is emptied. */
@@ -101,7 +108,7 @@ export class OutgoingStream implements PropagationSink {
     this.currentBacklog = sizeBytes === undefined ? null : new Backlog(sizeBytes, offset);
     this.barriers.clear();
     this.forgetSelection();
-    if (sizeBytes !== undefined) this.onNewBacklog();
+    if (sizeBytes !== undefined) this.owner.onNewBacklog();
   }
 
   /** Inserts SELECT before the next command, for replicas that get the stream from the present offset on. */
@@ -126,7 +133,7 @@ export class OutgoingStream implements PropagationSink {
     this.lastWrite = backlog.offset;
     if (shared?.isWorthHolding(end - start) === true) this.lastLargeOffset = this.lastWrite;
     this.barriers.examine(bytes, start, end, this.lastWrite);
-    this.onAppend();
+    this.owner.onAppend();
   }
 
   /** Appends bytes of the master's stream unchanged. The caller has shown their commands to {@link barriers}. */
@@ -135,7 +142,7 @@ export class OutgoingStream implements PropagationSink {
     if (backlog === null) return;
     backlog.append(bytes, start, end, shared);
     this.lastWrite = backlog.offset;
-    this.onAppend();
+    this.owner.onAppend();
   }
 
   /** Appends a PING, so that the replicas do not time out. */
@@ -160,13 +167,13 @@ export class OutgoingStream implements PropagationSink {
   private countCommand(): void {
     this.offsetWithoutBacklog = advance(this.offsetWithoutBacklog, 1);
     this.lastWrite = this.offsetWithoutBacklog;
-    this.onAppend();
+    this.owner.onAppend();
   }
 
   private appendControlCommand(bytes: Buffer): void {
     this.currentBacklog?.append(bytes);
     this.lastControlOffset = this.offset;
-    this.onAppend();
+    this.owner.onAppend();
   }
 
   private selectCommand(databaseIndex: number): Buffer {

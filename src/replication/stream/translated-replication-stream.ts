@@ -30,13 +30,18 @@ export class TranslatedReplicationStream {
     const { server } = this;
     this.lastUsedMs = server.steadyNowMs;
     if (this.current !== null) return this.current;
-    const history = new History(
+    const history: History = new History(
       (length) => server.platform.random.hex(length),
       () => server.config.values['repl-backlog-size'],
-      this.onAppend,
+      {
+        onAppend: this.onAppend,
+        onBarrier: (kind, barrier) => this.replicas.stopBefore(history, kind, barrier),
+        // The AOF has only the master's own stream.
+        onNewBacklog: () => undefined,
+        firstOffsetOnDisk: () => Infinity,
+      },
     );
     history.keepBacklog();
-    this.replicas.guard(history);
     server.propagation.addSink(history.stream);
     this.current = history;
     return history;

@@ -39,11 +39,11 @@ export interface AofDirectoryOwner {
   chooseKept(): readonly AofFile[];
   /** Called before a rewrite replaces files that this process has not loaded. */
   beforeReplacingEarlier(): void;
+  /** Called as soon as a restart would load the base of a rewrite. @param isSavedSince a save has begun after that base's point in time */
+  onNewBase(isSavedSince: boolean): void;
 }
 
 export class AofDirectory {
-  /** Called as soon as a restart would load the base of a rewrite. @param isSavedSince a save has begun after that base's point in time */
-  onNewBase: (isSavedSince: boolean) => void = () => undefined;
   readonly watermark: WatermarkFile;
   readonly failedSyncs: FailedFsyncs;
   private current: Manifest = EMPTY_MANIFEST;
@@ -64,7 +64,7 @@ export class AofDirectory {
     readonly temporaries: TemporaryFiles,
     private readonly locks: FileLocks,
     readonly rescuedFiles: RescuedFiles,
-    private readonly owner: AofDirectoryOwner,
+    readonly owner: AofDirectoryOwner,
   ) {
     this.watermark = new WatermarkFile(disk, () => this.manifestPath);
     this.failedSyncs = new FailedFsyncs(disk, () => this.manifestPath);

@@ -19,7 +19,7 @@ import type { RescuedFiles } from '../rescued-files/rescued-files.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 import { UnloadedFileGuard } from '../unloaded-file-guard.js';
 import { AofAppender, type OpenIncrement } from './aof-appender.js';
-import { AofDirectory } from './aof-directory.js';
+import { type AofDirectoryOwner, AofDirectory } from './aof-directory.js';
 import { AofGates } from './aof-gates.js';
 import { openAofAtStart } from './aof-startup.js';
 import { namesPosition, needsConversion, type ReceivedSnapshot } from './replica-snapshot-base.js';
@@ -73,11 +73,13 @@ export class Aof implements RewrittenAof {
     temporaries: TemporaryFiles,
     locks: FileLocks,
     rescuedFiles: RescuedFiles,
+    onNewBase: AofDirectoryOwner['onNewBase'],
   ) {
     const { config, platform } = server;
     this.directory = new AofDirectory(config, platform.disk, temporaries, locks, rescuedFiles, {
       chooseKept: () => ports.replication.keptIncrements(),
       beforeReplacingEarlier: () => this.unloaded.setAsideAof(),
+      onNewBase,
     });
     this.directory.mayReplaceFiles = config.values.appendonly;
     this.unloaded = new UnloadedFileGuard(server, this.directory);

@@ -270,7 +270,7 @@ export class Rewrite {
           owner.onDone(null);
         });
       },
-      () => directory.onNewBase(server.persistenceStatus.saves > this.earlierSaves),
+      () => directory.owner.onNewBase(server.persistenceStatus.saves > this.earlierSaves),
     );
   }
 

@@ -49,7 +49,6 @@ export class Propagation {
   streamOffset = 0;
   /** The audience of the commands that are added now. */
   audience: Audience = 'all';
-  owner: UnitOwner | null = null;
   observer: PropagationObserver | null = null;
   /** Whether clients of a shared link have left the unit open for the short writes of the next clients. */
   isShared = false;
@@ -65,7 +64,10 @@ export class Propagation {
   private readonly held = new Map<number, HeldRange>();
   private heldBytes = 0;
 
-  constructor(memory = UNSHARED_BUFFERS) {
+  constructor(
+    private readonly ports: { readonly sessions: { readonly unit: UnitOwner } | null },
+    memory = UNSHARED_BUFFERS,
+  ) {
     this.writer = new CommandWriter(MAX_KEPT_BYTES, memory);
   }
 
@@ -135,7 +137,7 @@ export class Propagation {
   /** Ends the execution unit and sends its commands. `separate` sends them without MULTI and EXEC, as for active expiry. */
   endUnit(separate = false): void {
     if (this.count === 0) return;
-    const isMarked = this.owner !== null && this.owner.completeUnit();
+    const isMarked = this.ports.sessions?.unit.completeUnit() === true;
     const { sinks, count } = this;
     this.starts[count] = this.writer.length;
     for (let i = 0; i < sinks.length; i++) this.send(sinks[i], count, separate && !isMarked);
@@ -145,7 +147,7 @@ export class Propagation {
 
   /** Must be called before anything but a short command runs, and before any reply is written. */
   endSharedUnit(): void {
-    if (this.isShared) this.owner?.endSharedUnit();
+    if (this.isShared) this.ports.sessions?.unit.endSharedUnit();
   }
 
   /** Discards the commands that were added since {@link length} had this value. */

@@ -54,7 +54,6 @@ export class MessageBacklogController implements RetainedMessages {
   ) {
     this.listeners = new ProxySubscribers(server);
     this.writer = new CommandWriter(undefined, server.buffers);
-    server.pubsub.retained = this;
     server.cronTasks.push(() => this.tick());
     server.beforeReplies.add(BeforeRepliesRank.KeptMessages, () => this.endTurn());
     server.config.follow(['message-backlog-size'], () => this.current?.resize(this.sizeBytes));

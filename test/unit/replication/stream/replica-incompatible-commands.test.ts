@@ -141,9 +141,10 @@ describe('the table of commands', () => {
 
 describe('a barrier', () => {
   it('stops the kinds that cannot execute its command, unless they have it already', () => {
-    const barriers = new CompatibilityBarriers();
     const stopped: string[] = [];
-    barriers.onBarrier = (kind, { description }) => stopped.push(`${kind}: ${description}`);
+    const barriers = new CompatibilityBarriers((kind, { description }) =>
+      stopped.push(`${kind}: ${description}`),
+    );
     const command = encodeRequest(['hpersist', 'a\nb', 'FIELDS', '1', 'f']);
     barriers.examine(command, 0, command.length, 100);
     expect(stopped).toEqual(['classic: HPERSIST of the key "a\\nb"', 'valkey8: HPERSIST of the key "a\\nb"']);

@@ -12,7 +12,7 @@ describe('an execution unit', () => {
   let propagation: Propagation;
   let sent: string[];
   beforeEach(() => {
-    propagation = new Propagation();
+    propagation = new Propagation({ sessions: null });
     sent = [];
     propagation.addSink({
       destination: 'replicas',
@@ -71,7 +71,7 @@ describe('an execution unit', () => {
   });
 
   test('commands are not collected without sinks', () => {
-    const silent = new Propagation();
+    const silent = new Propagation({ sessions: null });
     silent.add(0, ['SET', 'a', '1']);
     expect(silent.isActive).toBe(false);
     expect(silent.isEmpty).toBe(true);
@@ -82,7 +82,7 @@ describe('a unit with commands for a single destination', () => {
   let propagation: Propagation;
   const sent: Record<Destination, string[]> = { log: [], replicas: [] };
   beforeEach(() => {
-    propagation = new Propagation();
+    propagation = new Propagation({ sessions: null });
     for (const destination of ['log', 'replicas'] as const) {
       sent[destination].length = 0;
       propagation.addSink({
