@@ -74,8 +74,8 @@ export interface ClusterActions {
 
   readonly records: SlotMoveRecords;
   readonly openSlots: OpenSlots;
-  readonly confirmation: SlotMoveCommitWaiter;
-  readonly disputes: SlotClaimConflicts;
+  readonly commitWaiter: SlotMoveCommitWaiter;
+  readonly claimConflicts: SlotClaimConflicts;
   /** Atomic slot migration: moves entire slots with their keys. */
   readonly slotMigrations: SlotMigrations;
 

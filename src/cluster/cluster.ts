@@ -146,8 +146,8 @@ export class Cluster implements BusHandler {
 
   roleChanged(): void {
     this.components.shardRole.roleChanged();
-    this.components.confirmation.roleChanged();
-    this.components.disputes.clear();
+    this.components.commitWaiter.roleChanged();
+    this.components.claimConflicts.clear();
     this.components.slotMigrations.roleChanged();
   }
 
@@ -159,7 +159,7 @@ export class Cluster implements BusHandler {
     const { server, scheduler } = this;
     server.beforeReplies.add(BeforeRepliesRank.ManualFailover, () => {
       if (this.components.manualFailover.checkOffset()) scheduler.wake();
-      this.components.confirmation.check();
+      this.components.commitWaiter.check();
       this.components.slotMigrations.check();
     });
     this.replication.portTable.install('cluster', this.replicationPort());
@@ -192,7 +192,7 @@ export class Cluster implements BusHandler {
 
   private replicationPort(): ClusterNode {
     const { view, scheduler } = this;
-    const { role, shardRole, switchover, records, fitness, events } = this.components;
+    const { role, shardRole, switchover, records, masterHealth, events } = this.components;
     return {
       id: () => view.myself.id,
       identifyMaster: (id) => role.identifyMaster(id),
@@ -206,7 +206,7 @@ export class Cluster implements BusHandler {
       switchover,
       onRecord: (record, isLive) => records.receive(record, isLive),
       electsInShard: () => view.usesShardElections,
-      hasLostMaster: () => !view.usesShardElections && fitness.hasLostMaster,
+      hasLostMaster: () => !view.usesShardElections && masterHealth.hasLostMaster,
       shardAddresses: () => shardAddresses(view),
       isOnlyNode: () => view.nodeCount === 1,
       lacksMasters: () => lacksVoters(view),
@@ -252,7 +252,7 @@ export class Cluster implements BusHandler {
     this.bus.close();
     this.components.deadMasters.close();
     this.components.openSlots.close();
-    this.components.disputes.clear();
+    this.components.claimConflicts.clear();
     this.store.close();
     this.lock.release();
   }
@@ -314,7 +314,7 @@ export class Cluster implements BusHandler {
       this.components.rediscovery.runDue(nowMs),
     );
     const manualFailoverMs = manualFailover.runDue(nowMs);
-    const disputesMs = this.components.disputes.runDue(nowMs);
+    const disputesMs = this.components.claimConflicts.runDue(nowMs);
     this.components.shardRole.runDue();
     const openSlotsMs = this.components.openSlots.runDue(nowMs);
     const stateMs = state.update();

@@ -71,7 +71,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
   const suspicions = new NodeSuspicions(context);
   const election = new ElectionAttempt(random);
   const records = new SlotMoveRecords(server, replication, persistence);
-  const confirmation = new SlotMoveCommitWaiter(context.view, replication, records);
+  const commitWaiter = new SlotMoveCommitWaiter(context.view, replication, records);
   const committedSlots = new CommittedSlots(context, records);
   const completedImports = new CompletedSlotImports(context.view);
   const { slotIndex } = keyspace;
@@ -104,8 +104,8 @@ export function createNodeComponents(foundation: NodeFoundation) {
     scheduler,
     events,
   });
-  const { silence } = group;
-  silence.listeners.push(() => scheduler.wake());
+  const { masterLoss } = group;
+  masterLoss.listeners.push(() => scheduler.wake());
   let isIdle = false;
   server.cronTasks.push(() => {
     const wasIdle = isIdle;
@@ -120,7 +120,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
     events,
     suspicions,
     deadMasters,
-    silence,
+    masterLoss,
     random,
   });
   const manualFailover = new ManualFailover({
@@ -148,8 +148,8 @@ export function createNodeComponents(foundation: NodeFoundation) {
     completedImports,
   });
   const slotRecovery = new SlotRecovery(context, bus, messenger);
-  const shardEpoch = new ShardEpoch({ context, committedSlots, confirmation, messenger, scheduler });
-  const disputes: SlotClaimConflicts = new SlotClaimConflicts({
+  const shardEpoch = new ShardEpoch({ context, committedSlots, commitWaiter, messenger, scheduler });
+  const claimConflicts: SlotClaimConflicts = new SlotClaimConflicts({
     grantedSlots: () => slotMigrations.grantedSlots,
     server,
     context,
@@ -172,7 +172,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
     state,
     completedImports,
     openSlots,
-    disputes,
+    claimConflicts,
     shardEpoch,
   });
   const shardRole = new ShardRole({
@@ -191,7 +191,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
   const membership = new Membership({ context, bus, messenger, detector, forgottenNodes, role, random });
   const rediscovery = new NodeRediscovery(context, bus, suspicions);
   const voter = new FailoverVoter(context, messenger, events);
-  const fitness = new MasterHealth(context, group, replication.guard, persistence, detector);
+  const masterHealth = new MasterHealth(context, group, replication.guard, persistence, detector);
   const candidate = new FailoverCandidate({
     context,
     election,
@@ -203,8 +203,8 @@ export function createNodeComponents(foundation: NodeFoundation) {
     shardRole,
     ownership,
     group,
-    fitness,
-    consent: new LosslessFailoverCheck(context, group, scheduler),
+    masterHealth,
+    losslessCheck: new LosslessFailoverCheck(context, group, scheduler),
     eligibility: new FailoverEligibility(
       context,
       lineage,
@@ -213,7 +213,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
       server.shutdown,
       () => openSlots.isImporting || slotMigrations.isAcquiring,
     ),
-    placement: new ElectionRanking(context, messenger, lineage),
+    ranking: new ElectionRanking(context, messenger, lineage),
   });
   const switchover = new ClusterSwitchover({
     server,
@@ -237,7 +237,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
     role,
     shardRole,
     manualFailover,
-    search: rediscovery,
+    rediscovery: rediscovery,
     state,
     voter,
     candidate,
@@ -247,10 +247,10 @@ export function createNodeComponents(foundation: NodeFoundation) {
     slotIndex,
     replication,
     records,
-    confirmation,
+    commitWaiter,
     openSlots,
     committedSlots,
-    disputes,
+    claimConflicts,
     context,
     messenger,
     ownership,
@@ -278,20 +278,20 @@ export function createNodeComponents(foundation: NodeFoundation) {
     lineage,
     slotMigrations,
     openSlots,
-    confirmation,
+    commitWaiter,
     committedSlots,
-    disputes,
+    claimConflicts,
     scheduler,
   });
   return {
     actions,
     candidate,
     committedSlots,
-    disputes,
+    claimConflicts,
     forcedSlots: new ForcedSlotAssignment({
       context,
       actions,
-      disputes,
+      claimConflicts,
       ownership,
       openSlots,
       messenger,
@@ -301,7 +301,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
     deadMasters,
     detector,
     events,
-    fitness,
+    masterHealth,
     records,
     switchover,
     lineage,
@@ -309,7 +309,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
     manualFailover,
     membership,
     messenger,
-    confirmation,
+    commitWaiter,
     openSlots,
     slotRecovery,
     receiver,

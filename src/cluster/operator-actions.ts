@@ -54,9 +54,9 @@ export interface OperatorActionsDependencies {
   readonly slotMigrations: SlotMigrations;
   readonly records: SlotMoveRecords;
   readonly openSlots: OpenSlots;
-  readonly confirmation: SlotMoveCommitWaiter;
+  readonly commitWaiter: SlotMoveCommitWaiter;
   readonly committedSlots: CommittedSlots;
-  readonly disputes: SlotClaimConflicts;
+  readonly claimConflicts: SlotClaimConflicts;
   readonly scheduler: WorkScheduler;
 }
 
@@ -87,12 +87,12 @@ export class OperatorActions implements ClusterActions {
     return this.dependencies.openSlots;
   }
 
-  get confirmation(): SlotMoveCommitWaiter {
-    return this.dependencies.confirmation;
+  get commitWaiter(): SlotMoveCommitWaiter {
+    return this.dependencies.commitWaiter;
   }
 
-  get disputes(): SlotClaimConflicts {
-    return this.dependencies.disputes;
+  get claimConflicts(): SlotClaimConflicts {
+    return this.dependencies.claimConflicts;
   }
 
   get changesToSave(): number {
@@ -141,7 +141,7 @@ export class OperatorActions implements ClusterActions {
       context.log.warning('This node stays master although acknowledged writes may be lost (user request).');
       group.acceptLoss();
       group.onPromoted();
-      this.disputes.concedeAll();
+      this.claimConflicts.concedeAll();
       return;
     }
     manualFailover.begin(kind, acceptsLoss);
@@ -200,7 +200,7 @@ export class OperatorActions implements ClusterActions {
     ownership.completedImports.forget(SlotSet.of([slot]));
     this.view.migratingTo.set(slot, target);
     this.view.onChange();
-    if (this.keysIn(slot) > 0 || this.confirmation.isNeeded) context.store.saveForReply();
+    if (this.keysIn(slot) > 0 || this.commitWaiter.isNeeded) context.store.saveForReply();
     else context.store.save('later');
   }
 

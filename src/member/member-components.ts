@@ -69,9 +69,9 @@ export class MemberComponents {
   readonly addresses: KnownAddresses;
   readonly partitionGuard: PartitionGuard;
   readonly formationController: GroupFormationController;
-  readonly departure: MemberRemovalController;
+  readonly removal: MemberRemovalController;
   readonly datasets: DatasetIdentityController;
-  readonly generations: VolumeRollbackDetector;
+  readonly rollbackDetector: VolumeRollbackDetector;
 
   constructor(
     readonly machine: Machine,
@@ -102,7 +102,7 @@ export class MemberComponents {
       this.log,
       schedule,
     ));
-    const generations = (this.generations = new VolumeRollbackDetector(
+    const rollbackDetector = (this.rollbackDetector = new VolumeRollbackDetector(
       platform,
       this.memberDirectory,
       this.log,
@@ -157,7 +157,7 @@ export class MemberComponents {
         ledger,
         accessCoordinator,
         peers,
-        generations,
+        rollbackDetector,
         schedule,
       },
       {
@@ -184,7 +184,7 @@ export class MemberComponents {
     this.partitionGuard = new PartitionGuard(schedule, peers, settings.downAfterMs, this.log, (error) =>
       member.stop(error),
     );
-    this.departure = new MemberRemovalController(this.memberDirectory, this.log);
+    this.removal = new MemberRemovalController(this.memberDirectory, this.log);
     this.servers = new (isSharded(settings.list) ? ShardServers : SingleServer)({
       ...context,
       users,

@@ -88,7 +88,7 @@ export class Member {
 
   /** Whether the other members have removed this member from their lists, but may still need its vote. */
   get isDeparting(): boolean {
-    return this.components.departure.isUnderWay;
+    return this.components.removal.isUnderWay;
   }
 
   /** Whether the member has no group yet, or a group that is withheld from clients because of evidence of existing data. */
@@ -237,7 +237,7 @@ export class Member {
   }
 
   private heartbeat(): void {
-    const { servers, peers, admissionController, generations } = this.components;
+    const { servers, peers, admissionController, rollbackDetector } = this.components;
     const { settings } = this;
     const { supervisors } = servers;
     peers.heartbeat();
@@ -245,7 +245,7 @@ export class Member {
     const isQuiet = this.isSettled && (this.proxy?.counters.clients ?? 0) === 0;
     for (const supervisor of supervisors) supervisor.heartbeat(this.phase === 'running', isQuiet);
     if (this.phase === 'running' && servers.haveStarted && peers.reports.length > 0)
-      generations.heartbeat(peers.contacts, servers.activity);
+      rollbackDetector.heartbeat(peers.contacts, servers.activity);
     // Files and measurements change without an event, so the heartbeat polls them.
     this.schedule.sample([
       settings.passwords(),
@@ -315,21 +315,21 @@ export class Member {
 
   private reconcileGroup(group: Group): void {
     const { settings, servers, peers, exchange, relay, groupLogger, partitionGuard } = this.components;
-    const { admissionController, departure, generations, datasets } = this.components;
+    const { admissionController, removal, rollbackDetector, datasets } = this.components;
     const { secretController, passwords, users } = this.components;
     const groupView = new GroupView(this.report, group, peers.contacts);
     const formerNames = admissionController.formerNames.filter((name) => name !== settings.self);
     peers.watch([
       ...membersToWatch(groupView, exchange.unlistedMembers.names),
       ...formerNames,
-      ...departure.successors,
+      ...removal.successors,
     ]);
     if (this.phase === 'retired') return;
     if (groupView.isInWrongGroup) return this.stop(this.wrongGroupError());
     const isBehind = secretController.adopt(groupView.contacts);
     if (!servers.haveStarted) return isBehind ? undefined : this.startIfAdmitted(groupView);
     if (!isBehind && !admissionController.staysAdmitted(groupView)) return this.withdraw();
-    if (generations.isRolledBack(groupView.contacts)) return this.withdraw();
+    if (rollbackDetector.isRolledBack(groupView.contacts)) return this.withdraw();
     passwords.learn(groupView);
     users.recordPasswords(passwords.acceptedHashes);
     const { proxy } = servers;
@@ -349,12 +349,12 @@ export class Member {
     groupLogger.reconcile(groupView, proxy?.counters.pausedMs ?? 0);
     if (settings.refusesWhenCutOff === true && proxy !== null)
       partitionGuard.reconcile(groupView, servers.areServing('some'), proxy);
-    if (departure.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
+    if (removal.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
   }
 
   private startIfAdmitted(groupView: GroupView): void {
-    const { admissionController, departure, servers, generations, passwords } = this.components;
-    const isHeldBack = departure.blocksStart(groupView);
+    const { admissionController, removal, servers, rollbackDetector, passwords } = this.components;
+    const isHeldBack = removal.blocksStart(groupView);
     if (!admissionController.admits(groupView))
       return this.reportConditions(
         admissionController.blocker === null
@@ -362,13 +362,13 @@ export class Member {
           : [],
       );
     if (isHeldBack) return this.reportConditions([]);
-    const blockers = departure.prepareReturn(groupView);
+    const blockers = removal.prepareReturn(groupView);
     if (blockers !== null) return this.reportConditions(blockers);
     // Adopts the newest layout first, because a server that the group has removed in the meantime must not start.
     if (servers.layouts?.adopt(groupView) === true) return;
-    if (generations.isRolledBack(groupView.contacts)) {
-      if (!generations.isIdle) return;
-      generations.distrustFiles(groupView.contacts);
+    if (rollbackDetector.isRolledBack(groupView.contacts)) {
+      if (!rollbackDetector.isIdle) return;
+      rollbackDetector.distrustFiles(groupView.contacts);
     }
     passwords.learn(groupView);
     servers.start(groupView.group);

@@ -47,7 +47,7 @@ interface PeerExchangeContext {
   readonly ledger: ConfigLedger;
   readonly accessCoordinator: AccessCoordinator;
   readonly peers: Peers;
-  readonly generations: VolumeRollbackDetector;
+  readonly rollbackDetector: VolumeRollbackDetector;
   readonly schedule: ReconcileScheduler;
 }
 
@@ -66,7 +66,7 @@ export class PeerExchange {
   readonly unlistedMembers: UnlistedMembers;
   readonly slowLog: GroupSlowLog;
   readonly fileUsers: ConfigFileUsers;
-  private readonly waits: ProxyLatencies;
+  private readonly proxyLatencies: ProxyLatencies;
   private readonly publisher: StatusReportPublisher;
   /** Counts the merges of peers' ledgers. Each is pushed to subscribers, because a moved cursor can reveal diverged ledgers. */
   private ledgerMerges = 0;
@@ -79,7 +79,7 @@ export class PeerExchange {
     this.unlistedMembers = new UnlistedMembers(context.machine.platform.clock);
     this.slowLog = new GroupSlowLog(context.settings.self, context.runId);
     this.fileUsers = new ConfigFileUsers(context.machine.platform, context.settings, context.ledger);
-    this.waits = new ProxyLatencies(context.machine.platform.clock, context.runId);
+    this.proxyLatencies = new ProxyLatencies(context.machine.platform.clock, context.runId);
   }
 
   /**
@@ -223,11 +223,11 @@ export class PeerExchange {
       },
       onPing: () => {
         this.recordSender(request, grant);
-        const { machine, generations } = this.context;
+        const { machine, rollbackDetector } = this.context;
         return {
           nowMs: machine.platform.clock.nowMs(),
           offset: this.owner.offset(),
-          generation: generations.localGeneration,
+          generation: rollbackDetector.localGeneration,
         };
       },
     };
@@ -260,7 +260,7 @@ export class PeerExchange {
     { isPeer }: Grant,
   ): void {
     const { memberDirectory, accessCoordinator } = this.context;
-    if (waits !== undefined) this.waits.record(waits);
+    if (waits !== undefined) this.proxyLatencies.record(waits);
     if (expectedDataset !== undefined) this.owner.recordExpectedDataset(expectedDataset);
     if (sender === null) return;
     if (isPeer) accessCoordinator.queue.update(sender.name, wantsTurn === true);
@@ -289,10 +289,10 @@ export class PeerExchange {
       secret: getsSecret ? keyring.secret : null,
       keyring: lacksKeyring ? keyring : undefined,
       grantsTurn: isPeer && sender !== null && accessCoordinator.queue.hasTurn(sender.name),
-      rememberedGeneration: isPeer ? this.context.generations.generationOf(request.senderId) : undefined,
+      rememberedGeneration: isPeer ? this.context.rollbackDetector.generationOf(request.senderId) : undefined,
       fileLogins: isPeer ? this.fileUsers.respond(request.fileLogins) : undefined,
       slowLog: isPeer || sender === null ? this.slowLog.after(request.slowLogCursor) : undefined,
-      waits: request.wantsWaits === true ? this.waits.all(this.owner.proxy()) : undefined,
+      waits: request.wantsWaits === true ? this.proxyLatencies.all(this.owner.proxy()) : undefined,
       outcome: null,
       ...accessCoordinator.ledgerExchange.respond(request, isPeer ? sender?.name : undefined, report),
     };

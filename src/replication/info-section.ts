@@ -74,15 +74,15 @@ function writeReplicaFields(
   info.field('slave_read_repl_offset', offsets.received);
   info.field('slave_repl_offset', offsets.applied);
   if (progress !== null) {
-    const { totalBytes, receivedBytes, pace } = progress;
+    const { totalBytes, receivedBytes, tracker } = progress;
     const percent = totalBytes === 0 ? 0 : (receivedBytes / totalBytes) * 100;
     info.field('master_sync_total_bytes', totalBytes);
     info.field('master_sync_read_bytes', receivedBytes);
     info.field('master_sync_left_bytes', totalBytes - receivedBytes);
     info.field('master_sync_perc', percent.toFixed(2));
     info.field('master_sync_last_io_seconds_ago', secondsSince(link.lastHeardMs, nowMs));
-    info.field('master_sync_keys_perc', (100 * (pace?.share ?? 0)).toFixed(2));
-    info.field('master_sync_eta_seconds', pace?.secondsLeft ?? -1);
+    info.field('master_sync_keys_perc', (100 * (tracker?.share ?? 0)).toFixed(2));
+    info.field('master_sync_eta_seconds', tracker?.secondsLeft ?? -1);
   }
   if (!link.isUp) {
     const { stream } = link;

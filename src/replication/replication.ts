@@ -79,7 +79,7 @@ export class Replication {
   readonly turnEnd: EndOfTurnFlush;
   readonly group: DurableGroup;
   /** Holds the replies of a durable group's master until a quorum has the writes. */
-  readonly acknowledged: WriteQuorumWait;
+  readonly quorumWait: WriteQuorumWait;
   readonly backpressure: Backpressure;
   readonly consistency: Consistency;
   readonly guard: DataLossGuard;
@@ -156,8 +156,8 @@ export class Replication {
         for (const listener of this.datasetListeners) listener(event);
       },
     });
-    this.acknowledged = new WriteQuorumWait(server, this.history, this.replicas, () => this.group);
-    this.backpressure = new Backpressure(server, this.history.stream, this.replicas, this.acknowledged);
+    this.quorumWait = new WriteQuorumWait(server, this.history, this.replicas, () => this.group);
+    this.backpressure = new Backpressure(server, this.history.stream, this.replicas, this.quorumWait);
     this.waiters = new AckWaiters(server, this.replicas, persistence.aof, () => turnEnd.requestAcks());
     server.divergenceListeners.push(() => {
       // On a replica, the writes of its local clients are not in its stream anyway.
@@ -166,7 +166,7 @@ export class Replication {
       this.replicas.disconnectAll();
     });
     persistence.aof.durableListeners.push(() => turnEnd.signalProgress());
-    persistence.aof.openListeners.push(() => this.serverRole.effects.updateSink());
+    persistence.aof.openListeners.push(() => this.serverRole.roleBehavior.updateSink());
     const announcement: SentinelAnnouncements = new SentinelAnnouncements(server, this.misdirectedClients);
     server.closeListeners.push(() => announcement.cancel());
     const roleChanger = this.roleChanger(announcement);
@@ -193,7 +193,7 @@ export class Replication {
       fullSync: this.fullSync,
       diskBacklog: this.diskBacklog,
       refusal: (options) => this.syncRefusal(options),
-      onBacklogCreated: () => this.serverRole.effects.updateSink(),
+      onBacklogCreated: () => this.serverRole.roleBehavior.updateSink(),
       onOnline: () => {
         this.group.onSessionsChanged();
         turnEnd.onStreamAppended();
@@ -204,11 +204,11 @@ export class Replication {
     this.installPorts(persistence);
     this.register();
     // The role must be known before the dataset is loaded, because a replica does not delete expired keys.
-    if (server.config.values.replicaof !== null) this.serverRole.effects.beginReplica();
+    if (server.config.values.replicaof !== null) this.serverRole.roleBehavior.beginReplica();
   }
 
   get misdirectedClients(): DemotedMasterClients {
-    return this.serverRole.effects.misdirectedClients;
+    return this.serverRole.roleBehavior.misdirectedClients;
   }
 
   get isMaster(): boolean {
@@ -271,13 +271,13 @@ export class Replication {
    * @param maxHistories the number of histories that the position lists
    */
   writesEnd(maxHistories: number): HistoryEnd | null {
-    const { history, acknowledged } = this;
+    const { history, quorumWait } = this;
     // Inside a transaction the dataset has writes that are not in the stream yet.
     const lastWrite = this.server.propagation.isEmpty ? this.guard.dataset.writesEnd : null;
     if (lastWrite === null) return null;
-    const isConfirmed = this.group.isEstablished && acknowledged.reachedOffset > 0;
+    const isConfirmed = this.group.isEstablished && quorumWait.reachedOffset > 0;
     const written = Math.min(lastWrite.end - 1, history.offset);
-    const end = 1 + (isConfirmed ? Math.min(written, acknowledged.reachedOffset) : written);
+    const end = 1 + (isConfirmed ? Math.min(written, quorumWait.reachedOffset) : written);
     const resumable = history.lineage.slice(0, Math.min(maxHistories, 1 + forksOf(history.identity).length));
     return { replid: (resumable.findLast((each) => each.end >= end) ?? resumable[0]).replid, end };
   }
@@ -299,7 +299,7 @@ export class Replication {
   /** Frees the backlog. The stream is then not kept until the next full resynchronization. */
   endBacklog(): void {
     this.history.endBacklog();
-    this.serverRole.effects.updateSink();
+    this.serverRole.roleBehavior.updateSink();
   }
 
   /**
@@ -334,7 +334,7 @@ export class Replication {
 
   private get lastAcknowledgedWrite(): AcknowledgedWrite | null {
     const { term, stream } = this.history;
-    const offset = Math.min(this.acknowledged.reachedOffset, stream.lastWriteOffset);
+    const offset = Math.min(this.quorumWait.reachedOffset, stream.lastWriteOffset);
     return this.group.stateName !== 'leading' || term === undefined || offset === 0 ? null : { term, offset };
   }
 
@@ -348,7 +348,7 @@ export class Replication {
       history,
       link: () => this.asReplica?.link ?? null,
       offset: () => this.processedOffset,
-      acknowledgedOffset: () => this.acknowledged.reachedOffset,
+      acknowledgedOffset: () => this.quorumWait.reachedOffset,
       isOutvoted: () => this.consistency.isOutvoted,
       // After a restart the history position shows exactly what is left of a lost dataset, and no other server may have as much.
       priority: () =>
@@ -377,14 +377,14 @@ export class Replication {
         history.forgetLoaded();
         if (this.group.needsPosition) {
           history.beginBacklog();
-          this.serverRole.effects.updateSink();
+          this.serverRole.roleBehavior.updateSink();
         }
         history.stream.appendGroupRecord(text);
         return history.offset;
       },
       mayAppend: () => this.mayAppend,
-      onMaster: () => this.acknowledged.update(),
-      onReplaced: () => this.acknowledged.stop(),
+      onMaster: () => this.quorumWait.update(),
+      onReplaced: () => this.quorumWait.stop(),
       onChange: () => {
         // In a switchover, reads are paused from now on, not only from the end of the turn.
         if (this.isMaster && !this.group.isLeading) server.pause.extendToReads('failover');
@@ -475,10 +475,10 @@ export class Replication {
   private register(): void {
     const { server } = this;
     server.beforeReplies.add(BeforeRepliesRank.ReplicationStream, this.turnEnd.writeStream);
-    server.beforeReplies.add(BeforeRepliesRank.Acknowledgement, this.acknowledged.update);
+    server.beforeReplies.add(BeforeRepliesRank.Acknowledgement, this.quorumWait.update);
     server.beforeReplies.add(BeforeRepliesRank.ReplicationProgress, this.turnEnd.useProgress);
     server.cronTasks.push(() => {
-      this.serverRole.effects.tick();
+      this.serverRole.roleBehavior.tick();
       this.periodicWork.run(server.steadyNowMs);
     });
     server.memory.pressure.releasable.push(new LaggingReplicas(server, this.history.stream, this.replicas));

@@ -55,8 +55,8 @@ class RecordedActions implements ClusterActions {
     targetCopies: { deletedKeysIn: () => [] },
   } as unknown as ClusterActions['openSlots'];
   readonly records = {} as ClusterActions['records'];
-  readonly confirmation = { isNeeded: false } as ClusterActions['confirmation'];
-  readonly disputes = {} as ClusterActions['disputes'];
+  readonly commitWaiter = { isNeeded: false } as ClusterActions['commitWaiter'];
+  readonly claimConflicts = {} as ClusterActions['claimConflicts'];
 
   whenSaved(run: () => void): void {
     run();

@@ -65,7 +65,7 @@ export class DurableWorld {
       record: recordOf(replicas, acknowledgements),
     };
     for (const { replication } of [this.master, ...this.replicas])
-      Object.defineProperty(replication.acknowledged, 'group', { value: this.group });
+      Object.defineProperty(replication.quorumWait, 'group', { value: this.group });
     for (const replica of this.replicas) this.world.follow(replica, this.master);
     this.nameMembers();
   }
@@ -85,7 +85,7 @@ export class DurableWorld {
   change(change: Partial<AcknowledgingGroup>): void {
     Object.assign(this.group, change);
     if (change.record) this.group.requirements = requirementsOf(change.record, []);
-    this.master.replication.acknowledged.update();
+    this.master.replication.quorumWait.update();
   }
 
   /** Nothing arrives at these replicas and nothing from them arrives at the master. */

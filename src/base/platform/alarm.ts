@@ -9,7 +9,7 @@ import type { Clock, Timer, Timers } from './platform.js';
 export class Alarm {
   #timer: Timer | null = null;
   #dueMs = Infinity;
-  #cancelled = false;
+  #isCanceled = false;
 
   constructor(
     private readonly clock: Clock,
@@ -22,7 +22,7 @@ export class Alarm {
    * to do and sets it again, which costs less than moving a timer at every event.
    */
   set(dueMs: number | null): void {
-    if (this.#cancelled || dueMs === null || dueMs >= this.#dueMs) return;
+    if (this.#isCanceled || dueMs === null || dueMs >= this.#dueMs) return;
     this.#timer?.cancel();
     this.#dueMs = dueMs;
     this.#timer = this.timers.after(Math.max(0, dueMs - this.clock.monotonicMs()), this.#ring);
@@ -35,12 +35,12 @@ export class Alarm {
   };
 
   readonly #endTurn = (): void => {
-    if (!this.#cancelled) this.onDue();
+    if (!this.#isCanceled) this.onDue();
   };
 
   /** Cancels the alarm permanently. */
   cancel(): void {
-    this.#cancelled = true;
+    this.#isCanceled = true;
     this.#timer?.cancel();
     this.#timer = null;
   }

@@ -200,13 +200,13 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
 }
 
 function replyHeld(client: Client, args: readonly string[], context: SubcommandContext): void {
-  const { view, disputes } = context.actions;
+  const { view, claimConflicts } = context.actions;
   const slots = parseRanges(args.slice(3).join(' '));
   if (slots === null) return client.reply.error(SYNTAX_ERROR);
   if (!view.myself.isMaster) return client.reply.error('ERR This node is not a master');
   // The commit confirms only the slots that were held before it.
-  const held = disputes.heldAmong(slots);
+  const held = claimConflicts.heldAmong(slots);
   whenConfirmed(client, context, () =>
-    client.reply.bulk(`${view.myself.configEpoch} ${formatRanges(disputes.heldAmong(held))}`),
+    client.reply.bulk(`${view.myself.configEpoch} ${formatRanges(claimConflicts.heldAmong(held))}`),
   );
 }

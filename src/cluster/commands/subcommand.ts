@@ -68,8 +68,8 @@ export function replyingWhenSaved(client: Client, { actions }: SubcommandContext
 export function whenConfirmed(client: Client, context: SubcommandContext, reply: () => void): void {
   const { server, actions } = context;
   const { blocking } = server;
-  if (!actions.confirmation.isNeeded || !blocking.mayBlock(client)) return reply();
-  const cancel = actions.confirmation.after(() => {
+  if (!actions.commitWaiter.isNeeded || !blocking.mayBlock(client)) return reply();
+  const cancel = actions.commitWaiter.after(() => {
     replyingWhenSaved(client, context, reply);
     blocking.release(client);
   });

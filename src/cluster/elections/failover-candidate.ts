@@ -50,10 +50,10 @@ export interface CandidateDependencies {
   readonly shardRole: ShardRole;
   readonly ownership: SlotOwnership;
   readonly group: DurableGroup;
-  readonly fitness: MasterHealth;
-  readonly consent: LosslessFailoverCheck;
+  readonly masterHealth: MasterHealth;
+  readonly losslessCheck: LosslessFailoverCheck;
   readonly eligibility: FailoverEligibility;
-  readonly placement: ElectionRanking;
+  readonly ranking: ElectionRanking;
 }
 
 export class FailoverCandidate {
@@ -62,7 +62,7 @@ export class FailoverCandidate {
   constructor(private readonly dependencies: CandidateDependencies) {}
 
   handleRival(rival: KnownNode, { currentEpoch }: MessageHeader): void {
-    this.dependencies.placement.onRivalRequest(rival, currentEpoch);
+    this.dependencies.ranking.onRivalRequest(rival, currentEpoch);
   }
 
   /** Only masters with slots may vote. */
@@ -79,10 +79,10 @@ export class FailoverCandidate {
 
   /** Returns the next deadline. */
   runDue(nowMs: number): number {
-    const { context, election, manualFailover, placement } = this.dependencies;
+    const { context, election, manualFailover, ranking } = this.dependencies;
     const { master, isMaster } = context.view.myself;
     if (context.view.usesShardElections) return this.runWithoutVotes(master);
-    this.dependencies.fitness.observe(master);
+    this.dependencies.masterHealth.observe(master);
     if (isMaster || master === null || !this.isNeeded(master)) {
       this.stayIdle(isMaster ? null : master);
       return Infinity;
@@ -95,7 +95,7 @@ export class FailoverCandidate {
     }
     const isFast = this.isFast(master);
     election.useDelays(isFast ? 'fast' : 'standard');
-    if (isFast) placement.requestOffsets(master);
+    if (isFast) ranking.requestOffsets(master);
     // The election timeout is meant for collecting votes, so the wait for the durable group's consent does not count against it.
     if (this.awaitsConsent && election.candidacy.epoch === null) election.candidacy.deferUntil(nowMs);
     this.awaitsConsent = false;
@@ -111,63 +111,63 @@ export class FailoverCandidate {
    * consent but no votes.
    */
   private runWithoutVotes(master: KnownNode | null): number {
-    const { manualFailover, consent } = this.dependencies;
+    const { manualFailover, losslessCheck } = this.dependencies;
     if (master === null || !manualFailover.isReady) {
-      consent.reset();
+      losslessCheck.reset();
       this.stayIdle(null);
       return Infinity;
     }
-    const consentState = manualFailover.acceptsLoss ? 'given' : consent.get('ordered');
+    const consentState = manualFailover.acceptsLoss ? 'given' : losslessCheck.get('ordered');
     if (consentState === 'given') this.takeOver(manualFailover.acceptsLoss);
     else if (consentState === 'refused') {
       this.publishBlocker(master, {
         cause: 'own-candidacy',
         why: 'not-safe',
-        refusal: consent.refusal ?? '',
+        refusal: losslessCheck.refusal ?? '',
       });
       manualFailover.refuse();
-      consent.reset();
+      losslessCheck.reset();
     }
     return Infinity;
   }
 
   /** Resets the election state while no election is needed. */
   private stayIdle(master: KnownNode | null): void {
-    const { context, election, manualFailover, group, placement } = this.dependencies;
+    const { context, election, manualFailover, group, ranking } = this.dependencies;
     const isFast = context.values['cluster-election-delay'] === 'fast';
     this.awaitsConsent = false;
     // Discard the attempt: a master that acknowledges writes again has obtained its group's consent after this replica did.
     if (group.isEnabled || isFast) election.candidacy.reset();
     if (!manualFailover.isRefused) election.clearReason();
-    if (isFast && master?.health === 'suspected') placement.requestOffsets(master);
-    else placement.forget();
+    if (isFast && master?.health === 'suspected') ranking.requestOffsets(master);
+    else ranking.forget();
   }
 
   private electionFacts(master: KnownNode, isManual: boolean, isFast: boolean): CandidateFacts {
-    const { context, placement } = this.dependencies;
+    const { context, ranking } = this.dependencies;
     const { view, nodeTimeoutMs } = context;
-    const ranking = isFast
-      ? placement.exactRank(master)
-      : { rank: isManual ? 0 : placement.rank(master), isRankCertain: false, queuePosition: 0 };
+    const rank = isFast
+      ? ranking.exactRank(master)
+      : { rank: isManual ? 0 : ranking.rank(master), isRankCertain: false, queuePosition: 0 };
     return {
       nodeTimeoutMs,
       votesNeeded: majorityOf(view.size),
       isManual,
       currentEpoch: view.currentEpoch,
-      rivalEpoch: placement.rivalEpoch,
-      betterRivalEpoch: placement.betterRivalEpoch,
+      rivalEpoch: ranking.rivalEpoch,
+      betterRivalEpoch: ranking.betterRivalEpoch,
       wonEpoch: maxConfigEpoch(view),
-      ...ranking,
+      ...rank,
     };
   }
 
   private isNeeded(master: KnownNode): boolean {
-    return this.dependencies.fitness.hasFailed(master) || this.isForced(master);
+    return this.dependencies.masterHealth.hasFailed(master) || this.isForced(master);
   }
 
   /** Whether the masters are asked to vote although this replica's master is not marked as FAIL. */
   private isForced(master: KnownNode): boolean {
-    return this.dependencies.manualFailover.isReady || this.dependencies.fitness.isUnableToServe(master);
+    return this.dependencies.manualFailover.isReady || this.dependencies.masterHealth.isUnableToServe(master);
   }
 
   /**
@@ -175,10 +175,10 @@ export class FailoverCandidate {
    * data, so that better replicas have time to announce themselves.
    */
   private isFast(master: KnownNode): boolean {
-    const { context, lineage, fitness } = this.dependencies;
+    const { context, lineage, masterHealth } = this.dependencies;
     if (context.values['cluster-election-delay'] !== 'fast' || this.dependencies.manualFailover.isReady)
       return false;
-    return (fitness.hasFailed(master) || fitness.isUnreachable) && lineage.offset > 0;
+    return (masterHealth.hasFailed(master) || masterHealth.isUnreachable) && lineage.offset > 0;
   }
 
   /** Returns the next deadline, or null if another step is due now. */
@@ -196,11 +196,11 @@ export class FailoverCandidate {
         );
         events.publish({ kind: 'delayed', master: peerReference(master), forMs: step.delayMs });
         messenger.broadcastPongToReplicas();
-        this.dependencies.consent.reset();
+        this.dependencies.losslessCheck.reset();
         // Request consent early only if that disturbs neither a master that is still asking its group, nor a known replica with more data.
         // Otherwise wait for the end of the delay.
-        if (!isManual && !this.dependencies.fitness.isUnableToServe(master) && !this.isFast(master))
-          this.dependencies.consent.request('master-failed');
+        if (!isManual && !this.dependencies.masterHealth.isUnableToServe(master) && !this.isFast(master))
+          this.dependencies.losslessCheck.request('master-failed');
         return null;
       case 'postponed':
         log.notice(`Replica rank updated to #${step.rank}, added ${step.addedMs} milliseconds of delay.`);
@@ -220,7 +220,8 @@ export class FailoverCandidate {
     switch (why) {
       case 'delay':
         // Every election starts with a delay, which has already been logged.
-        if (this.dependencies.consent.refusal === null) election.setReason({ cause: 'own-candidacy', why });
+        if (this.dependencies.losslessCheck.refusal === null)
+          election.setReason({ cause: 'own-candidacy', why });
         return;
       case 'expired':
         this.publishBlocker(master, { cause: 'own-candidacy', why });
@@ -237,7 +238,7 @@ export class FailoverCandidate {
    * @param openEpoch the epoch of an earlier request to repeat; null starts a new epoch
    */
   private seekVotes(master: KnownNode, isManual: boolean, openEpoch: Epoch | null): number | null {
-    const { context, election, manualFailover, consent, group } = this.dependencies;
+    const { context, election, manualFailover, losslessCheck, group } = this.dependencies;
     // Stock masters would grant the request, so it is not even sent.
     if (this.isRepetition(master) && isResponding(master, context.nowMs, context.nodeTimeoutMs)) {
       this.publishBlocker(master, { cause: 'own-candidacy', why: 'master-responds' });
@@ -251,7 +252,7 @@ export class FailoverCandidate {
     switch (
       manualFailover.acceptsLoss
         ? 'given'
-        : consent.get(isManual ? 'ordered' : this.dependencies.fitness.campaignCause(master))
+        : losslessCheck.get(isManual ? 'ordered' : this.dependencies.masterHealth.campaignCause(master))
     ) {
       case 'given':
         if (!manualFailover.isTakeover) return this.requestVotes(master, openEpoch) ? null : Infinity;
@@ -264,14 +265,14 @@ export class FailoverCandidate {
         this.publishBlocker(master, {
           cause: 'own-candidacy',
           why: 'not-safe',
-          refusal: consent.refusal ?? '',
+          refusal: losslessCheck.refusal ?? '',
         });
         if (isManual) {
           manualFailover.refuse();
           return Infinity;
         }
         const retryAtMs = this.nextConsentRequestMs();
-        consent.expire();
+        losslessCheck.expire();
         election.candidacy.deferUntil(retryAtMs);
         return retryAtMs;
       }
@@ -283,8 +284,8 @@ export class FailoverCandidate {
    * loses none, and a master that has lost its data has to be replaced although it responds.
    */
   private isRepetition(master: KnownNode): boolean {
-    const { election, group, fitness, manualFailover } = this.dependencies;
-    const isNeededAnyway = manualFailover.isReady || group.record !== null || fitness.isUnfit(master);
+    const { election, group, masterHealth, manualFailover } = this.dependencies;
+    const isNeededAnyway = manualFailover.isReady || group.record !== null || masterHealth.isUnfit(master);
     return election.candidacy.epoch !== null && !isNeededAnyway;
   }
 
@@ -292,9 +293,9 @@ export class FailoverCandidate {
   private nextConsentRequestMs(): number {
     const {
       context: { nowMs },
-      group: { silence },
+      group: { masterLoss },
     } = this.dependencies;
-    const soonMs = silence.isMachineSilent ? nextProbeMs(silence.machineSilentAtMs, nowMs) : Infinity;
+    const soonMs = masterLoss.isMachineSilent ? nextProbeMs(masterLoss.machineSilentAtMs, nowMs) : Infinity;
     return Math.min(Math.ceil(soonMs), nowMs + CONSENT_RETRY_MS);
   }
 
@@ -335,14 +336,14 @@ export class FailoverCandidate {
   }
 
   private win(step: CandidateStep & { kind: 'won' }, master: KnownNode): void {
-    const { context, election, manualFailover, fitness, events } = this.dependencies;
+    const { context, election, manualFailover, masterHealth, events } = this.dependencies;
     const { view, log } = context;
     events.publish({
       kind: 'elected',
       master: peerReference(master),
       electedEpoch: step.epoch,
       forced: manualFailover.isReady,
-      ...(fitness.isUnableToServe(master) && { masterIsUnable: true }),
+      ...(masterHealth.isUnableToServe(master) && { masterIsUnable: true }),
     });
     if (view.myself.configEpoch < step.epoch) {
       view.myself.configEpoch = step.epoch;

@@ -62,7 +62,7 @@ export interface FailureDetectorDependencies {
   readonly events: FailoverEventPublisher;
   readonly suspicions: NodeSuspicions;
   readonly deadMasters: DeadMasterDetector;
-  readonly silence: MasterLossDetector;
+  readonly masterLoss: MasterLossDetector;
   readonly random: Randomness;
   /** Whether this node shares its machine with other shards, and has seen no command and no cluster change for some seconds. */
   readonly isIdle: () => boolean;
@@ -258,10 +258,10 @@ export class FailureDetector {
    * deadline.
    */
   private checkMachineOfMaster(nowMs: number): number {
-    const { context, silence } = this.dependencies;
+    const { context, masterLoss } = this.dependencies;
     const { master } = context.view.myself;
-    if (master?.health !== 'alive' || master.dataReceivedMs >= silence.reportedAtMs) return Infinity;
-    if (nowMs < silence.machineSilentAtMs) return silence.machineSilentAtMs;
+    if (master?.health !== 'alive' || master.dataReceivedMs >= masterLoss.reportedAtMs) return Infinity;
+    if (nowMs < masterLoss.machineSilentAtMs) return masterLoss.machineSilentAtMs;
     if (master.pingSentMs === 0) this.ping(master);
     this.suspect(master, Math.round(nowMs - master.dataReceivedMs));
     return Infinity;
@@ -292,7 +292,10 @@ export class FailureDetector {
 
   private excusedDeadlineMs({ id }: KnownNode, deadlineMs: number | null, toleranceMs: number): number {
     if (deadlineMs === null) return Infinity;
-    const excusedUntilMs = this.dependencies.silence.busyPeers.excusedUntilMs(id, deadlineMs - toleranceMs);
+    const excusedUntilMs = this.dependencies.masterLoss.busyPeers.excusedUntilMs(
+      id,
+      deadlineMs - toleranceMs,
+    );
     return Math.max(deadlineMs, excusedUntilMs + toleranceMs);
   }
 

@@ -82,7 +82,7 @@ export class MasterHealth {
     const { values, nowMs } = this.context;
     const isFast = this.group.record !== null && values['cluster-election-delay'] === 'fast';
     // Do not wait if the master's machine is silent: the other masters do not monitor it, and would agree only after their timeout.
-    const waitMs = this.group.silence.isMachineSilent ? 0 : isFast ? FAST_AGREEMENT_MS : AGREEMENT_MS;
+    const waitMs = this.group.masterLoss.isMachineSilent ? 0 : isFast ? FAST_AGREEMENT_MS : AGREEMENT_MS;
     return this.suspicion !== null && nowMs - this.suspicion.sinceMs >= waitMs;
   }
 

@@ -46,7 +46,7 @@ export interface ReceiverDependencies {
   readonly role: LocalRole;
   readonly shardRole: ShardRole;
   readonly manualFailover: ManualFailover;
-  readonly search: NodeRediscovery;
+  readonly rediscovery: NodeRediscovery;
   readonly state: StateMonitor;
   readonly voter: FailoverVoter;
   readonly candidate: FailoverCandidate;
@@ -174,10 +174,10 @@ export class MessageReceiver {
     header: MessageHeader,
     body: GossipMessage,
   ): KnownNode | null {
-    const { membership, detector, ownership, search, bus, role } = this.dependencies;
+    const { membership, detector, ownership, rediscovery, bus, role } = this.dependencies;
     const { node } = link;
     if (link.direction !== 'to' || node === null) return sender;
-    const sought = search.targetOf(link);
+    const sought = rediscovery.targetOf(link);
     if (sought !== null) {
       if (sender === sought) membership.updateAddress(sought, link, header);
       else membership.onUnexpectedNode(sought, header, body.extensions);

@@ -33,7 +33,7 @@ export interface OpenSlotsDependencies {
 
 export class OpenSlots {
   readonly targetCopies: DuplicateKeyTracker;
-  private readonly reminders: ImportingStateRestorer;
+  private readonly importRestorer: ImportingStateRestorer;
   private readonly recorded = new OpenSlotRecords((slots, ownerId, epoch) =>
     this.onGiven(slots, ownerId, epoch),
   );
@@ -41,7 +41,7 @@ export class OpenSlots {
   constructor(private readonly dependencies: OpenSlotsDependencies) {
     const { server, context, records } = dependencies;
     this.targetCopies = new DuplicateKeyTracker(dependencies, this.recorded, () => this.record());
-    this.reminders = new ImportingStateRestorer(server, context);
+    this.importRestorer = new ImportingStateRestorer(server, context);
     records.add(this.recorded);
   }
 
@@ -104,17 +104,17 @@ export class OpenSlots {
         for (const [slot, other] of peers) {
           if (other !== peer) continue;
           peers.set(slot, successor);
-          if (peers === view.migratingTo) this.reminders.slots.add(slot);
+          if (peers === view.migratingTo) this.importRestorer.slots.add(slot);
         }
         store.save();
       }
     }
     this.record();
-    return this.reminders.runDue(nowMs);
+    return this.importRestorer.runDue(nowMs);
   }
 
   close(): void {
-    this.reminders.close();
+    this.importRestorer.close();
   }
 
   /** Writes the records for all changes so far. */
@@ -178,7 +178,7 @@ export class OpenSlots {
     } else if (kind === 'migrating') {
       if (owner !== myself) return;
       for (const slot of slots) view.migratingTo.set(slot, peer);
-      this.reminders.slots.addAll(slots);
+      this.importRestorer.slots.addAll(slots);
     } else if (kind === 'importing') {
       if (owner !== myself) for (const slot of slots) view.importingFrom.set(slot, peer);
     } else if (owner === myself || owner === null || owner.shardId === peer.shardId) {

@@ -12,7 +12,7 @@ import type { SlotClaimConflicts } from './slot-claim-conflicts.js';
 export interface ForcedSlotsDependencies {
   readonly context: NodeContext;
   readonly actions: ClusterActions;
-  readonly disputes: SlotClaimConflicts;
+  readonly claimConflicts: SlotClaimConflicts;
   readonly ownership: SlotOwnership;
   readonly openSlots: OpenSlots;
   readonly messenger: BusMessageSender;
@@ -24,14 +24,14 @@ export class ForcedSlotAssignment {
 
   /** Like `CLUSTER FAILOVER TAKEOVER ACCEPT-LOSS`, with exactly these slots. Returns why that is impossible, or null. */
   promote(slots: SlotSet): string | null {
-    const { context, actions, disputes } = this.dependencies;
+    const { context, actions, claimConflicts } = this.dependencies;
     const { view } = context;
     const master = view.myMaster;
     if (master === null) return 'this replica does not know its master';
     view.setOwnerOfAll(master.slots.difference(slots), null);
     view.setOwnerOfAll(slots, master);
     // No dispute is needed, because the member has already compared the claims of all shards.
-    disputes.clear();
+    claimConflicts.clear();
     actions.failOver('takeover', true);
     context.store.saveBeforeSending();
     return null;

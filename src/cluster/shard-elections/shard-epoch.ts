@@ -12,7 +12,7 @@ import type { CommittedSlots } from './committed-slots.js';
 export interface ShardEpochDependencies {
   readonly context: NodeContext;
   readonly committedSlots: CommittedSlots;
-  readonly confirmation: SlotMoveCommitWaiter;
+  readonly commitWaiter: SlotMoveCommitWaiter;
   readonly messenger: BusMessageSender;
   readonly scheduler: WorkScheduler;
 }
@@ -44,11 +44,11 @@ export class ShardEpoch {
   /** Called while this node leads and may write records. */
   runDue(): void {
     if (!this.isWanted) return;
-    const { context, committedSlots, confirmation, messenger, scheduler } = this.dependencies;
+    const { context, committedSlots, commitWaiter, messenger, scheduler } = this.dependencies;
     const { view, store, log } = context;
     const epoch = committedSlots.reserveNext(this.shardRank);
     this.isWanted = false;
-    this.cancelCommit = confirmation.afterReplication(() => {
+    this.cancelCommit = commitWaiter.afterReplication(() => {
       this.cancelCommit = null;
       view.ledger.observe(epoch);
       view.myself.configEpoch = laterEpoch(view.myself.configEpoch, epoch);

@@ -22,10 +22,10 @@ export interface MigrationDependencies {
   readonly slotIndex: SlotIndex;
   readonly replication: Replication;
   readonly records: SlotMoveRecords;
-  readonly confirmation: SlotMoveCommitWaiter;
+  readonly commitWaiter: SlotMoveCommitWaiter;
   readonly openSlots: OpenSlots;
   readonly committedSlots: CommittedSlots;
-  readonly disputes: SlotClaimConflicts;
+  readonly claimConflicts: SlotClaimConflicts;
   readonly context: NodeContext;
   readonly messenger: BusMessageSender;
   readonly ownership: SlotOwnership;

@@ -323,7 +323,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
       this.pause.end();
     });
     this.recordedGrant.begin(this.entry);
-    this.cancelGrant = this.dependencies.confirmation.after(() =>
+    this.cancelGrant = this.dependencies.commitWaiter.after(() =>
       this.link?.sendStep(['TAKE', String(epoch)], () => this.onTaken(this.target, epoch)),
     );
   }

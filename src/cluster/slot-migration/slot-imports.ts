@@ -151,7 +151,7 @@ export class SlotImports {
     server.propagation.endUnit(true);
     found.offset = replication.history.offset;
     replication.turnEnd.requestAcks();
-    this.dependencies.confirmation.after(() => (found.isConfirmed = true));
+    this.dependencies.commitWaiter.after(() => (found.isConfirmed = true));
   }
 
   /**
@@ -205,8 +205,8 @@ export class SlotImports {
   }
 
   private areReplicasNotified({ offset, preparedMs, isConfirmed }: SlotImport): boolean {
-    const { context, confirmation, replication } = this.dependencies;
-    if (confirmation.isNeeded) return isConfirmed && confirmation.hasReached(offset);
+    const { context, commitWaiter, replication } = this.dependencies;
+    if (commitWaiter.isNeeded) return isConfirmed && commitWaiter.hasReached(offset);
     const isMissing = replication.replicas.list.some(
       ({ isOnline, isLegacy, ackOffset }) => isOnline && !isLegacy && ackOffset < offset,
     );
@@ -243,7 +243,7 @@ export class SlotImports {
     if (found !== undefined && found.state !== 'success')
       this.abort(found, 'the source has lost the connection');
     if (this.dependencies.committedSlots.hasAcquired(name)) return true;
-    if (view.usesShardElections) return this.dependencies.disputes.heldAmong(slots).size > 0;
+    if (view.usesShardElections) return this.dependencies.claimConflicts.heldAmong(slots).size > 0;
     const { completedImports } = this.dependencies.ownership;
     // The source's successor may have outbid this node.
     return slots.difference(view.myself.slots).isSubsetOf(completedImports.claimedAmong(slots));

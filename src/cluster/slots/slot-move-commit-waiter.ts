@@ -40,7 +40,7 @@ export class SlotMoveCommitWaiter {
 
   /** Whether a quorum of the group has the replication stream up to this offset. */
   hasReached(offset: number): boolean {
-    return this.replication.acknowledged.hasReached(offset);
+    return this.replication.quorumWait.hasReached(offset);
   }
 
   /**

@@ -57,7 +57,7 @@ export interface SlotOwnershipDependencies {
   readonly state: StateMonitor;
   readonly completedImports: CompletedSlotImports;
   readonly openSlots: OpenSlots;
-  readonly disputes: SlotClaimConflicts;
+  readonly claimConflicts: SlotClaimConflicts;
   readonly shardEpoch: ShardEpoch;
 }
 
@@ -208,7 +208,8 @@ export class SlotOwnership {
         log.notice('Discarding UPDATE message about myself.');
       return;
     }
-    if (view.usesShardElections) this.dependencies.disputes.onClaim(owner, update.configEpoch, update.slots);
+    if (view.usesShardElections)
+      this.dependencies.claimConflicts.onClaim(owner, update.configEpoch, update.slots);
     if (owner.configEpoch >= update.configEpoch) return;
     owner.configEpoch = update.configEpoch;
     this.makeMaster(owner, update.slots);
@@ -243,10 +244,10 @@ export class SlotOwnership {
 
   /** With shard elections a claim only determines where clients are redirected. */
   private applyAnnouncement(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
-    const { context, events, disputes } = this.dependencies;
+    const { context, events, claimConflicts } = this.dependencies;
     const { view, store } = context;
     const { myself } = view;
-    disputes.onClaim(claimant, epoch, bitmap);
+    claimConflicts.onClaim(claimant, epoch, bitmap);
     if (claimant.shardId === myself.shardId && claimant !== myself.master) return;
     const outcome = applyClaims(view, claimant, epoch, new SlotSet(bitmap).difference(myself.slots).bitmap);
     if (outcome.reassignedCount > 0) store.save('later');

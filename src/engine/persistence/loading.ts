@@ -28,7 +28,7 @@ export const LOADING = 'LOADING Redis is loading the dataset in memory';
 const USUAL_EXPANSION = 1.5;
 
 export class Loading {
-  private progress: (LoadingProgress & { readonly pace: ProgressTracker }) | null = null;
+  private progress: (LoadingProgress & { readonly tracker: ProgressTracker }) | null = null;
   private readonly gate: Gate = {
     rank: GateRank.Loading,
     refusal: (client, command) => {
@@ -47,8 +47,8 @@ export class Loading {
   begin(totalBytes: number, isAsync: boolean): void {
     const { server } = this;
     const { clock } = server.platform;
-    const pace = new ProgressTracker(clock, server.log, 'Loading the dataset');
-    this.progress = { startedAtMs: clock.nowMs(), totalBytes, loadedBytes: 0, pace, isAsync };
+    const tracker = new ProgressTracker(clock, server.log, 'Loading the dataset');
+    this.progress = { startedAtMs: clock.nowMs(), totalBytes, loadedBytes: 0, tracker, isAsync };
     server.persistenceStatus.loading = this.progress;
     server.gates.add(this.gate);
     if (totalBytes > 0) expectGrowth(USUAL_EXPANSION * totalBytes);
@@ -58,7 +58,7 @@ export class Loading {
     const { progress } = this;
     if (progress === null) return;
     progress.loadedBytes = bytes;
-    progress.pace.update(bytes, progress.totalBytes);
+    progress.tracker.update(bytes, progress.totalBytes);
   }
 
   end(): void {

@@ -8,7 +8,7 @@ export interface LoadingProgress {
   readonly startedAtMs: number;
   readonly totalBytes: number;
   loadedBytes: number;
-  readonly pace: Pick<ProgressTracker, 'secondsLeft'>;
+  readonly tracker: Pick<ProgressTracker, 'secondsLeft'>;
   /** True if clients read the old dataset until the end (diskless loading into a second dataset). */
   readonly isAsync: boolean;
 }

@@ -78,7 +78,7 @@ export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolea
 }
 
 export class ManagedServer implements Administration {
-  readonly view: ServerStateReporter;
+  readonly stateReporter: ServerStateReporter;
   readonly reservedBytes = MEMBER_PROCESS_BYTES;
   isOpenToClients = false;
   private readonly probes: LinkProbes;
@@ -115,7 +115,7 @@ export class ManagedServer implements Administration {
     this.gate.close('start');
     server.portTable.install('administration', this);
     this.dataset = new ManagedDatasetIdentity(server, replication);
-    this.view = new ServerStateReporter(server, replication, this.channel, this.dataset, cluster);
+    this.stateReporter = new ServerStateReporter(server, replication, this.channel, this.dataset, cluster);
     server.commands.registerUnlisted({
       name: MEMBER_COMMAND,
       summary: 'Exchanges users and settings with the member of this server.',
@@ -177,7 +177,7 @@ export class ManagedServer implements Administration {
   defersRewrite(): boolean {
     const { steadyNowMs } = this.server;
     if (this.mayRewrite || steadyNowMs - this.memberSeenAtMs > MEMBER_TIMEOUT_MS) return false;
-    this.view.rewriteDeferredAtMs = steadyNowMs;
+    this.stateReporter.rewriteDeferredAtMs = steadyNowMs;
     return true;
   }
 
@@ -246,7 +246,7 @@ export class ManagedServer implements Administration {
     if (request.isWord(1, 'ping')) return reply.integer(this.server.cronTimer.isIdle ? SERVER_IDLE : 0);
     if (request.isWord(1, 'read')) {
       this.channel.attach(client);
-      return this.view.respond(client);
+      return this.stateReporter.respond(client);
     }
     if (request.isWord(1, 'announced')) {
       this.replication.misdirectedClients.onSentinelSwitched();
@@ -272,7 +272,7 @@ export class ManagedServer implements Administration {
       return reply.ok();
     }
     if (request.isWord(1, 'silent')) {
-      this.replication.group.silence.recordReport(request.text(2));
+      this.replication.group.masterLoss.recordReport(request.text(2));
       return reply.ok();
     }
     const instruction = parseJson(textFromBytes(request.text(2)), instructionShape);

@@ -55,7 +55,7 @@ function campaign(
   const pingSentMs = cluster?.view.myself.master?.pingSentMs || server.steadyNowMs;
   const silentMs =
     cluster === null || cluster.view.usesShardElections
-      ? group.silence.masterSilentMs
+      ? group.masterLoss.masterSilentMs
       : server.steadyNowMs - pingSentMs;
   const isOccupied = server.shutdown.isInProgress || server.suspension.isActive;
   if (isOccupied || (!isMasterAlive && silentMs > REPLICA_SILENCE_MS)) return;

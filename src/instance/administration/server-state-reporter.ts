@@ -102,7 +102,7 @@ export class ServerStateReporter {
     if (status.loading !== null) {
       info.field('loading_total_bytes', status.loading.totalBytes);
       info.field('loading_loaded_bytes', status.loading.loadedBytes);
-      info.field('loading_eta_seconds', status.loading.pace.secondsLeft);
+      info.field('loading_eta_seconds', status.loading.tracker.secondsLeft);
     }
     info.field('aof_rewrite_in_progress', status.aofRewriteInProgress);
     info.field('aof_rewrite_scheduled', status.aofRewriteScheduled);

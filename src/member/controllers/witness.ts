@@ -27,7 +27,7 @@ export class Witness {
   /** The member whose machine is silent, although its connection looks open. */
   silentMember: MemberName | null = null;
   private readonly file: GroupStateFile;
-  private readonly pace = new DiskLatency();
+  private readonly diskLatency = new DiskLatency();
   /** The state on disk. */
   private state: PersistentState;
   /** The pending vote requests. The first one waits for a disk write, and the others queue behind it. */
@@ -107,7 +107,7 @@ export class Witness {
     const { clock } = this.context.machine.platform;
     const startedAtMs = clock.monotonicMs();
     this.file.write(next, (error) => {
-      this.pace.recordWrite(clock.monotonicMs() - startedAtMs);
+      this.diskLatency.recordWrite(clock.monotonicMs() - startedAtMs);
       if (error !== null && !this.hasWarned)
         this.context.log.warning(`${error}. Until that succeeds, this witness does not vote.`);
       this.hasWarned = error !== null;
@@ -122,8 +122,12 @@ export class Witness {
     const { state, record } = this;
     if (leading !== null && record !== null && compareRecords(leading, record) === 0)
       this.masterSyncedOffset = syncedOffset;
-    const { isLeaving, masterSyncedOffset, pace } = this;
-    const unsaved = { isLeaving: isLeaving || undefined, masterSyncedOffset, slowSaveMs: pace.slowSaveMs };
+    const { isLeaving, masterSyncedOffset, diskLatency } = this;
+    const unsaved = {
+      isLeaving: isLeaving || undefined,
+      masterSyncedOffset,
+      slowSaveMs: diskLatency.slowSaveMs,
+    };
     const { self: name, list } = this.context.settings;
     const declaration = { name, wish: { names: votingMembers(list), version: 0 } };
     const isMasterConnected = this.masterConnection?.isGone === false && this.master !== this.silentMember;

@@ -55,7 +55,7 @@ const RETRY_DELAY_FACTOR = 30;
 
 export class MasterFitnessController {
   readonly clock: ClockSkewController;
-  private readonly meter: MachineLatencyMonitor;
+  private readonly latencyMonitor: MachineLatencyMonitor;
   readonly links: LinkLatencyMonitor;
   private readonly takeover: ReplicaTakeoverController;
   private linkDelayMs = 0;
@@ -91,7 +91,7 @@ export class MasterFitnessController {
     this.clock = new ClockSkewController(context, peers);
     this.links = new LinkLatencyMonitor(context);
     this.takeover = new ReplicaTakeoverController(context.schedule, this.links);
-    this.meter = new MachineLatencyMonitor(platform, {
+    this.latencyMonitor = new MachineLatencyMonitor(platform, {
       peers: () => this.peerNames,
       roundTripMs: (name) => peers.roundTripMs(name),
       fsyncMs: () => this.numberInView('usual_fsync_ms'),
@@ -102,7 +102,11 @@ export class MasterFitnessController {
   get report(): Fitness {
     const { correctionMs } = this.clock;
     return {
-      delaysMs: { link: this.linkDelayMs, clock: Math.abs(correctionMs ?? 0), ...this.meter.delaysMs },
+      delaysMs: {
+        link: this.linkDelayMs,
+        clock: Math.abs(correctionMs ?? 0),
+        ...this.latencyMonitor.delaysMs,
+      },
       links: this.links.report,
       clockCorrectionMs: correctionMs ?? undefined,
       yieldedFor: this.yieldedFor,
@@ -122,14 +126,14 @@ export class MasterFitnessController {
   }
 
   close(): void {
-    this.meter.close();
+    this.latencyMonitor.close();
     this.links.close();
   }
 
   /** @param server null for a witness */
   reconcile(local: LocalGroupView, server: ServerProcess | null): MemberCondition[] {
     const { conditionTimer } = this;
-    this.meter.start();
+    this.latencyMonitor.start();
     this.server = server;
     this.peerNames = server === null ? [] : local.peers;
     const shortage =

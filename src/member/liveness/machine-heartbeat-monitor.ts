@@ -16,7 +16,7 @@ import type { AdaptiveHeartbeatTimeout } from './adaptive-heartbeat-timeout.js';
 
 export interface MachineWatchContext {
   readonly machine: Machine;
-  readonly limit: AdaptiveHeartbeatTimeout;
+  readonly heartbeatTimeout: AdaptiveHeartbeatTimeout;
   readonly downAfterMs: number;
   readonly peers: PeerMachines;
   /** {@link MachineHeartbeatMonitor.isSilent} has changed. */
@@ -85,7 +85,7 @@ export class MachineHeartbeatMonitor implements HeartbeatListener {
     const { state, nowMs } = this;
     if (state === 'ended') return;
     if ((state === 'late' || state === 'silent') && !this.wasPaused)
-      this.context.limit.recordSilence(nowMs, nowMs - this.heardAtMs);
+      this.context.heartbeatTimeout.recordSilence(nowMs, nowMs - this.heardAtMs);
     this.heardAtMs = nowMs;
     this.enter('heard', nowMs + 2 * MACHINE_HEARTBEAT_MS);
   }
@@ -97,7 +97,7 @@ export class MachineHeartbeatMonitor implements HeartbeatListener {
     else if (this.wasPaused) this.recordActivity();
     else if (this.state === 'late') this.enter('silent', this.endMs);
     else {
-      this.enter('late', nowMs + this.context.limit.at(nowMs) - 2 * MACHINE_HEARTBEAT_MS);
+      this.enter('late', nowMs + this.context.heartbeatTimeout.at(nowMs) - 2 * MACHINE_HEARTBEAT_MS);
       this.probeServer();
     }
   }

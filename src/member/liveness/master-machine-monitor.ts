@@ -19,7 +19,7 @@ interface MasterWatchContext extends Pick<MachineWatchContext, 'machine' | 'peer
 }
 
 export class MasterMachineMonitor {
-  private readonly limit: AdaptiveHeartbeatTimeout;
+  private readonly heartbeatTimeout: AdaptiveHeartbeatTimeout;
   /**
    * The watches by member. A replaced master stays watched while it is silent, because its return would show that the limit was too short.
    */
@@ -29,11 +29,11 @@ export class MasterMachineMonitor {
   private formerlyWatched: MemberName | null = null;
 
   constructor(private readonly context: MasterWatchContext) {
-    this.limit = new AdaptiveHeartbeatTimeout(context.settings.downAfterMs);
+    this.heartbeatTimeout = new AdaptiveHeartbeatTimeout(context.settings.downAfterMs);
   }
 
   get limitMs(): number {
-    return this.limit.at(this.context.machine.platform.clock.monotonicMs());
+    return this.heartbeatTimeout.at(this.context.machine.platform.clock.monotonicMs());
   }
 
   reconcile(local: LocalGroupView, controller: Controller | null): void {
@@ -59,14 +59,14 @@ export class MasterMachineMonitor {
     const former = this.formerlyWatched;
     if (former === null || this.watches.has(former) || links.isUnreachable(former)) return;
     if (links.inboundDelayMs(former) === 0 || !links.isClearlyBetter(target, former)) return;
-    this.limit.forgetSilences();
+    this.heartbeatTimeout.forgetSilences();
     this.formerlyWatched = null;
   }
 
   private watch(target: MemberName): void {
-    const { context, limit } = this;
+    const { context, heartbeatTimeout } = this;
     const roundTripMs = context.peers.roundTripMs(target);
-    if (roundTripMs !== null) limit.recordRoundTrip(roundTripMs);
+    if (roundTripMs !== null) heartbeatTimeout.recordRoundTrip(roundTripMs);
     if (this.watches.has(target)) return;
     const { platform, network } = context.machine;
     const { downAfterMs } = context.settings;
@@ -76,7 +76,10 @@ export class MasterMachineMonitor {
       context.users.loginOf('proxy'),
       downAfterMs,
     );
-    this.watches.set(target, new MachineHeartbeatMonitor({ limit, downAfterMs, ...context }, target, server));
+    this.watches.set(
+      target,
+      new MachineHeartbeatMonitor({ heartbeatTimeout, downAfterMs, ...context }, target, server),
+    );
   }
 
   private notifyVoter({ server, witness }: Controller, silent: MemberName | null): void {

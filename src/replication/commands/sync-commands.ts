@@ -96,7 +96,7 @@ function handleOptions(replication: Replication, client: Client, request: Reques
     }
     if (option === 'getack') {
       // A member of a durable group acknowledges at the end of the turn.
-      if (replication.acknowledged.group.isEnabled) replication.turnEnd.onAckRequest();
+      if (replication.quorumWait.group.isEnabled) replication.turnEnd.onAckRequest();
       else replication.asReplica?.acknowledge();
       return;
     }

@@ -39,7 +39,7 @@ export class Backpressure {
     private readonly server: ServerParts,
     private readonly stream: OutgoingStream,
     private readonly replicas: Replicas,
-    private readonly acknowledged: WriteQuorumWait,
+    private readonly quorumWait: WriteQuorumWait,
   ) {
     server.cronTasks.push(() => {
       if (replicas.list.every(({ pendingBytes }) => pendingBytes === 0)) this.maxAppendBytes = 0;
@@ -60,7 +60,7 @@ export class Backpressure {
       this.sampledMs = slowWriteMs;
       samples.pushBack({ offset, slowWriteMs });
     }
-    const confirmedOffset = isMaster ? this.acknowledged.reachedOffset : Infinity;
+    const confirmedOffset = isMaster ? this.quorumWait.reachedOffset : Infinity;
     // Test the confirmed offset first, because it is cheap to read and never ahead of the applied one.
     server.runQueue.setThrottled(
       this.exceedsWindow(confirmedOffset) && this.exceedsWindow(this.appliedOffset),
@@ -77,19 +77,19 @@ export class Backpressure {
 
   /** The offset that a write quorum has applied. Infinity without a quorum, because clients must then get their errors. */
   private get appliedOffset(): number {
-    const { isLeading, isIsolated } = this.acknowledged.group;
+    const { isLeading, isIsolated } = this.quorumWait.group;
     return isLeading && !isIsolated ? this.quorumOffset : Infinity;
   }
 
   private get quorumOffset(): number {
     const { applied } = this;
-    applied.measure(this.acknowledged.group, this.replicas.list, false);
+    applied.measure(this.quorumWait.group, this.replicas.list, false);
     return applied.canConfirmWrites ? applied.reachedOffset : Infinity;
   }
 
   exemptBytesOf(client: Client): number {
     const isVoter = (this.replicas.of(client)?.options.memberId ?? null) !== null;
-    if (!isVoter || !this.acknowledged.group.isLeading) return 0;
+    if (!isVoter || !this.quorumWait.group.isLeading) return 0;
     return Math.max(0, this.stream.offset - this.quorumOffset) + EXEMPT_WRITES * this.maxAppendBytes;
   }
 }

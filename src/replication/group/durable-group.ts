@@ -80,10 +80,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   private readonly driver: GroupDriver;
   private readonly machine: GroupMachine;
   readonly shutdown: CleanShutdownRecord;
-  readonly silence: MasterLossDetector;
+  readonly masterLoss: MasterLossDetector;
   readonly busyPeers: BusyPeers;
   private readonly aofDurability: AofDurability;
-  private readonly waiting = new ReconnectingServerAddresses();
+  private readonly reconnectingAddresses = new ReconnectingServerAddresses();
   private lastDurability: LogFacts['durability'] = 'nothing';
   private readonly createdAtMs: number;
   private leaseGrantedUntilMs = 0;
@@ -93,8 +93,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   constructor(private readonly context: DurableGroupContext) {
     this.busyPeers = new BusyPeers(context.server, () => this.reevaluate());
-    this.silence = new MasterLossDetector(context, this.busyPeers, () => this.masterName);
-    this.silence.listeners.push(() => this.reevaluate());
+    this.masterLoss = new MasterLossDetector(context, this.busyPeers, () => this.masterName);
+    this.masterLoss.listeners.push(() => this.reevaluate());
     this.driver = new GroupDriver(
       context,
       () => this.facts,
@@ -294,7 +294,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     const heardSinceMs = server.steadyClock.nowMs() - REPLICA_SILENCE_MS;
     const memberships = this.record === null ? [] : membershipsOf(this.record);
     const isHeard = (replica: ReplicaSession): boolean =>
-      Math.max(replica.lastHeardMs, this.silence.excusedUntilMs(replica)) > heardSinceMs;
+      Math.max(replica.lastHeardMs, this.masterLoss.excusedUntilMs(replica)) > heardSinceMs;
     const connected = sessions()
       .filter(isHeard)
       .filter(
@@ -310,8 +310,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.context.sessions().filter(({ options }) => options.introduction === null).length;
   }
 
-  get oldReleases(): IncompatiblePeers {
-    return this.driver.oldReleases;
+  get incompatiblePeers(): IncompatiblePeers {
+    return this.driver.incompatiblePeers;
   }
 
   /**
@@ -319,7 +319,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
    * that they know.
    */
   get waitingReplicas(): readonly string[] {
-    return this.waiting.addresses(this.nowMs);
+    return this.reconnectingAddresses.addresses(this.nowMs);
   }
 
   /** The time since this server gave its promise to another candidate. */
@@ -379,7 +379,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     const untilMs = this.context
       .sessions()
       .reduce(
-        (latestMs, replica) => Math.max(latestMs, this.silence.excusedUntilMs(replica, sinceMs)),
+        (latestMs, replica) => Math.max(latestMs, this.masterLoss.excusedUntilMs(replica, sinceMs)),
         -Infinity,
       );
     return steadyClock.toMonotonic(untilMs);
@@ -458,7 +458,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** @param address as INFO would list the replica */
   onReplicaIntroduced(replica: VoterStatus, address: MemberAddress): void {
-    if (!this.isLeading && this.isMaster) this.waiting.record(address, this.nowMs);
+    if (!this.isLeading && this.isMaster) this.reconnectingAddresses.record(address, this.nowMs);
     this.driver.send({ kind: 'replica-introduced', replica });
   }
 
@@ -548,11 +548,11 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   private get facts(): ServerFacts {
     const boundForMs = Math.max(0, this.leaseGrantedUntilMs - this.nowMs);
     const node = this.context.clusterNode();
-    return readFacts(this.context, this.silence, {
+    return readFacts(this.context, this.masterLoss, {
       boundForMs,
       log: this.aofDurability.facts,
       stop: this.shutdown.stage,
-      machineSilentInMs: this.silence.machineSilentAtMs - this.context.server.steadyClock.nowMs(),
+      machineSilentInMs: this.masterLoss.machineSilentAtMs - this.context.server.steadyClock.nowMs(),
       hasLostMaster: node?.hasLostMaster() === true,
       shardAddresses: node?.shardAddresses() ?? [],
       isOnlyClusterNode: node?.isOnlyNode() === true,

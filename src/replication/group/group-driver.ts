@@ -42,7 +42,7 @@ export interface GroupEffects {
 export class GroupDriver {
   readonly machine: GroupMachine;
   readonly file: GroupStateFile;
-  readonly oldReleases: IncompatiblePeers;
+  readonly incompatiblePeers: IncompatiblePeers;
   private readonly links: MemberLinks;
   private readonly campaigns = new Map<number, (refusal: string | null) => void>();
   private readonly votes = new Map<number, (status: VoterStatus | null) => void>();
@@ -62,7 +62,7 @@ export class GroupDriver {
     const { disk, random } = server.platform;
     this.machine = new GroupMachine(random, policiesOf);
     this.file = new GroupStateFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
-    this.oldReleases = new IncompatiblePeers(server);
+    this.incompatiblePeers = new IncompatiblePeers(server);
     this.links = new MemberLinks(server, effects.aof);
   }
 
@@ -100,7 +100,8 @@ export class GroupDriver {
       case 'ask': {
         const { poll, address, term, leading } = action;
         return this.links.poll(address, term, leading, (result, peerHost) => {
-          const isRefused = typeof result !== 'string' && this.oldReleases.check(address, result) !== null;
+          const isRefused =
+            typeof result !== 'string' && this.incompatiblePeers.check(address, result) !== null;
           this.sendInNewTurn({
             kind: 'answered',
             poll,

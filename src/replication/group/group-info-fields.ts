@@ -68,8 +68,8 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
     );
   }
   if (isMaster && !group.isLeading) info.field('durable_replicas_waiting', group.waitingReplicas.join(','));
-  if (!isMaster) info.field('durable_master_lost', group.silence.loss ?? '');
-  if (group.silence.isMachineSilent) info.field('durable_master_machine_silent', true);
+  if (!isMaster) info.field('durable_master_lost', group.masterLoss.loss ?? '');
+  if (group.masterLoss.isMachineSilent) info.field('durable_master_machine_silent', true);
   info.field('durable_disk_problem', group.hasDiskProblem);
   info.field('durable_fsync_overdue', group.isFsyncOverdue);
   info.field('durable_disk_slow', group.isDiskSlow);
@@ -79,7 +79,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   info.field('durable_wait', wait?.reason ?? '');
   info.field('durable_wait_voters', formatVoters(wait?.voters ?? []));
   info.field('durable_wait_needs_voters', wait?.needsVoters === true);
-  const { addresses: oldReleases } = group.oldReleases;
+  const { addresses: oldReleases } = group.incompatiblePeers;
   if (oldReleases.length > 0) info.field('durable_old_releases', oldReleases.join(','));
   info.field('durable_refusal', status.refusal);
   info.field('durable_awaited_copies', status.awaitedServers.map(formatAddress).join(','));

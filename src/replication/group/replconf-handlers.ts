@@ -38,7 +38,7 @@ export function groupIntroduction(
     text: formatVoterStatus({ ...status, local, masterAddress: replicaof ?? undefined, listed }),
     refusal: (reply) => {
       const master = reply === null ? null : parseVoterStatus(reply);
-      const unsupported = master && group.oldReleases.check(replicaof, master);
+      const unsupported = master && group.incompatiblePeers.check(replicaof, master);
       if (unsupported !== null) return `it ${unsupported}`;
       if (isSwitchingOver) {
         if (master !== null) group.onSuccessorIntroduced(master);
@@ -62,7 +62,7 @@ export function introduceMember(
   if (group.isEnabled && (!group.hasStarted || server.persistenceStatus.loading !== null))
     return reply.error(LOADING);
   const address = { host: options.addressOn(connection), port: options.listeningPort };
-  const unsupported = group.isEnabled ? group.oldReleases.check(address, replica) : null;
+  const unsupported = group.isEnabled ? group.incompatiblePeers.check(address, replica) : null;
   if (unsupported !== null) {
     // The earliest releases log the text of a LOADING error only. After any other error they mistake this server for a non-durable master.
     return reply.error(`LOADING Refused: the replica ${unsupported}.`);

@@ -28,7 +28,7 @@ import {
 const BLOCK_BYTES = 256 * 1024;
 
 export class DiskLoad implements SnapshotLoad {
-  readonly pace: ProgressTracker;
+  readonly tracker: ProgressTracker;
   /** The temporary file; null if it could not be created. */
   private readonly file: TemporaryFile | null = null;
   private readonly check: Pick<SnapshotCheck, 'push' | 'end'>;
@@ -50,7 +50,7 @@ export class DiskLoad implements SnapshotLoad {
     private readonly listener: SnapshotLoadListener,
   ) {
     const { server, persistence } = context;
-    this.pace = newTransferProgress(server);
+    this.tracker = newTransferProgress(server);
     // `key-load-delay` lengthens the time in which the server replies -LOADING, which only the load of the file has.
     const loadsIntoStaging = server.keyspace.size === 0 && server.config.values['key-load-delay'] === 0;
     this.staging = loadsIntoStaging ? new StagingDataset(context) : null;
@@ -73,7 +73,7 @@ export class DiskLoad implements SnapshotLoad {
     const refusal = this.check.push(bytes);
     if (refusal !== null) return this.refuse(refusal);
     this.receivedBytes += bytes.length;
-    this.pace.update(this.reading.keysLoaded, this.reading.keysAnnounced);
+    this.tracker.update(this.reading.keysLoaded, this.reading.keysAnnounced);
     for (let at = 0; at < bytes.length;) {
       const copied = bytes.copy(this.block, this.filledBytes, at);
       at += copied;

@@ -17,7 +17,7 @@ import {
 } from './dataset-replacement.js';
 
 export class DisklessLoad implements SnapshotLoad {
-  readonly pace: ProgressTracker;
+  readonly tracker: ProgressTracker;
   private readonly staging: StagingDataset;
   private readonly loader: KeyspaceLoader;
   /** The present pause of `key-load-delay`. */
@@ -33,7 +33,7 @@ export class DisklessLoad implements SnapshotLoad {
     private readonly isSwapDb: boolean,
   ) {
     const { server, persistence } = context;
-    this.pace = newTransferProgress(server);
+    this.tracker = newTransferProgress(server);
     server.log.notice('MASTER <-> REPLICA sync: Loading DB in memory');
     this.staging = new StagingDataset(context);
     this.loader = this.staging.loader;
@@ -45,7 +45,7 @@ export class DisklessLoad implements SnapshotLoad {
     this.receivedBytes += bytes.length;
     this.context.persistence.loading.setLoadedBytes(this.receivedBytes);
     this.read(() => this.loader.reader.push(bytes));
-    this.pace.update(this.loader.keysLoaded, this.loader.keysAnnounced);
+    this.tracker.update(this.loader.keysLoaded, this.loader.keysAnnounced);
   }
 
   finish(): void {

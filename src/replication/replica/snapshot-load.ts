@@ -19,7 +19,7 @@ export interface SnapshotLoadResult {
 /** Loads one snapshot. After `abandon` the listener is not called any more. */
 export interface SnapshotLoad {
   /** The progress of the load. It counts keys, because most masters do not know the length of a snapshot in advance. */
-  readonly pace: ProgressTracker;
+  readonly tracker: ProgressTracker;
   /** The buffer may be reused when this method returns. */
   push(bytes: Buffer): void;
   /** All bytes were pushed: makes the snapshot the dataset. */

@@ -18,7 +18,7 @@ export interface TransferProgress {
   readonly totalBytes: number;
   readonly receivedBytes: number;
   /** The progress of the load in keys; undefined until the snapshot begins. */
-  readonly pace?: SnapshotLoad['pace'];
+  readonly tracker?: SnapshotLoad['tracker'];
 }
 
 export interface TransferListener extends Omit<SnapshotLoadListener, 'onBackpressure'> {
@@ -60,7 +60,11 @@ export class SnapshotTransfer implements ChannelSink, PayloadSink, SnapshotLoadL
 
   get progress(): TransferProgress {
     const { frame, receivedBytes } = this;
-    return { totalBytes: frame?.kind === 'length' ? frame.bytes : 0, receivedBytes, pace: this.load?.pace };
+    return {
+      totalBytes: frame?.kind === 'length' ? frame.bytes : 0,
+      receivedBytes,
+      tracker: this.load?.tracker,
+    };
   }
 
   /** The chunk may be reused when this method returns. */

@@ -61,8 +61,8 @@ export class StreamApplier {
   private waitsForSuspended = false;
   private hasYielded = false;
   private readonly stopWaiting: () => void;
-  private readonly unpersisted: DiskErrorWritePolicy;
-  private readonly watch: ReplayErrorMonitor;
+  private readonly diskErrorPolicy: DiskErrorWritePolicy;
+  private readonly replayErrors: ReplayErrorMonitor;
   /** The applied offset before the command of the stream that is suspended; null without one. */
   private beforeSuspended: Offset | null = null;
 
@@ -83,8 +83,8 @@ export class StreamApplier {
     this.client.reply.isMuted = true;
     this.client.onResume = () => this.resume();
     server.clients.register(this.client);
-    this.watch = new ReplayErrorMonitor(this.client, owner);
-    this.unpersisted = new DiskErrorWritePolicy(server);
+    this.replayErrors = new ReplayErrorMonitor(this.client, owner);
+    this.diskErrorPolicy = new DiskErrorWritePolicy(server);
     // The stream continues in a separate turn, because its commands must not join the unit of the command that ends the pause.
     this.stopWaiting = server.pause.onRelease(() => {
       if (!server.pause.holdsStream) server.platform.timers.after(0, () => this.resume());
@@ -190,7 +190,7 @@ export class StreamApplier {
 
   private execute(): void {
     if (this.hasYielded) return;
-    const { server, client, watch } = this;
+    const { server, client, replayErrors } = this;
     const { decoder, reply } = client;
     const { keyspace, runQueue } = server;
     const { timing } = server.dispatcher;
@@ -201,11 +201,11 @@ export class StreamApplier {
     const pipeline = Pipeline.acquire();
     server.runningCommand.setReplaying(true);
     while (!this.closed && !server.suspension.isActive && !server.argumentParsing.isReadingFor(client)) {
-      if (watch.failure !== null) break;
-      watch.beginCommand();
+      if (replayErrors.failure !== null) break;
+      replayErrors.beginCommand();
       if (!this.executeCommand(pipeline)) break;
       reply.clear();
-      if (watch.failure !== null) break;
+      if (replayErrors.failure !== null) break;
       if (server.suspension.isActive) this.beforeSuspended = this.applied;
       if (client.transaction === null && !this.closed) {
         this.applied = advance(this.startOffset, decoder.consumedBytes);
@@ -222,7 +222,7 @@ export class StreamApplier {
       this.waitsForSuspended = true;
       server.suspension.afterwards(() => {
         this.waitsForSuspended = false;
-        if (watch.failure === null) this.beforeSuspended = null;
+        if (replayErrors.failure === null) this.beforeSuspended = null;
         this.feed(NOTHING);
       });
     }
@@ -246,11 +246,11 @@ export class StreamApplier {
 
   /** Notifies the owner of a failed command, once the bytes before it have been forwarded. */
   private stopIfFailed(): void {
-    const { watch, server } = this;
-    if (watch.failure === null || this.closed || server.suspension.isActive) return;
-    watch.restoreDatabase();
+    const { replayErrors, server } = this;
+    if (replayErrors.failure === null || this.closed || server.suspension.isActive) return;
+    replayErrors.restoreDatabase();
     // The applied offset includes a suspended command.
-    this.owner.onStopped(watch.failure, watch.hasChangedData || this.beforeSuspended !== null);
+    this.owner.onStopped(replayErrors.failure, replayErrors.hasChangedData || this.beforeSuspended !== null);
   }
 
   /** Executes the postponed command, or else the next one. Returns false if there is none, or if it has to wait. */
@@ -265,12 +265,12 @@ export class StreamApplier {
     if (postponed === null) {
       this.examine(request);
       if (
-        this.unpersisted.isDiskWritable &&
+        this.diskErrorPolicy.isDiskWritable &&
         this.server.dispatcher.processTransaction(client, pipeline, this.examine)
       )
         return true;
     }
-    if (!this.unpersisted.mayApply(client, request)) return false;
+    if (!this.diskErrorPolicy.mayApply(client, request)) return false;
     this.server.dispatcher.process(client, request, postponed === null ? pipeline.command : undefined);
     return client.postponed === null;
   }

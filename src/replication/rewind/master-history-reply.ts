@@ -6,7 +6,7 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Replication } from '../replication.js';
 
 export function offerHistory(
-  { group, history, acknowledged, aof }: Replication,
+  { group, history, quorumWait, aof }: Replication,
   { reply, server }: Client,
   memberId: string,
 ): void {
@@ -15,7 +15,7 @@ export function offerHistory(
   if (leader === null) return reply.simple(NOT_LEADING);
   const { record, committed, start } = leader;
   const ageMs = server.platform.clock.monotonicMs() - start.atMs;
-  const isConfirmed = acknowledged.hasReached(start.offset + 1);
+  const isConfirmed = quorumWait.hasReached(start.offset + 1);
   // The rewinding server may have synced the writes that it drops, so this master's AOF gets the time for its next fsync first.
   const mayDropAll = isConfirmed && ((aof.syncedOffset ?? Infinity) >= start.offset || ageMs >= STALL_MS);
   const expectsOthers =

@@ -63,7 +63,7 @@ export interface ServerRoleContext {
 }
 
 export class ServerRole {
-  readonly effects: RoleDependentBehavior;
+  readonly roleBehavior: RoleDependentBehavior;
   readonly formerClients: FormerMasterClients;
   readonly rewind: Rewind;
   private readonly beginLoad: BeginSnapshotLoad;
@@ -76,7 +76,7 @@ export class ServerRole {
 
   constructor(private readonly context: ServerRoleContext) {
     const { server, persistence, history, replicas } = context;
-    this.effects = new RoleDependentBehavior(
+    this.roleBehavior = new RoleDependentBehavior(
       server,
       history,
       replicas,
@@ -179,7 +179,7 @@ export class ServerRole {
     }
     this.awaitsPromotion = false;
     group.onDemoted();
-    this.effects.unblockClients();
+    this.roleBehavior.unblockClients();
     // The age of the dataset stays the same under a new master. It is read here, before the old link is closed.
     const ageMs = wasMaster ? null : this.dataAgeMs;
     this.replicaRole?.close();
@@ -196,7 +196,7 @@ export class ServerRole {
     server.config.assign('replicaof', target);
     this.context.guard.onAssigned(assignment);
     this.startRole(target, resume, stream);
-    if (wasMaster) this.effects.misdirectedClients.onDemoted();
+    if (wasMaster) this.roleBehavior.misdirectedClients.onDemoted();
     if (wasMaster && group.isEnabled) this.formerClients.onDemoted();
   }
 
@@ -239,12 +239,12 @@ export class ServerRole {
     replicas.disconnectAll();
     this.context.translated.close();
     replicas.restartEmptyTime(server.steadyNowMs);
-    this.effects.beginMaster();
+    this.roleBehavior.beginMaster();
     server.config.assign('replicaof', null);
-    this.effects.updateSink();
+    this.roleBehavior.updateSink();
     // An incomplete full resynchronization may have closed the append-only log.
     persistence.aof.resume();
-    this.effects.apply();
+    this.roleBehavior.apply();
     this.formerClients.onPromoted();
     onChange('master');
     group().onPromoted();
@@ -286,7 +286,7 @@ export class ServerRole {
     history.continueLoaded(replid, offset, facts.streamDatabase);
     this.context.guard.onStarted();
     this.watchLoadedDataset();
-    this.effects.updateSink();
+    this.roleBehavior.updateSink();
     // Replicas that resume still have these keys.
     for (const { databaseIndex, key } of facts.expiredKeys) {
       server.propagation.add(databaseIndex, ['DEL', key]);
@@ -370,7 +370,7 @@ export class ServerRole {
   ): void {
     const { server, persistence, history, replicas, group, failover, guard, onChange, onDatasetEvent } =
       this.context;
-    this.effects.beginReplica();
+    this.roleBehavior.beginReplica();
     this.formerClients.onFollowing();
     this.replicaRole = new ReplicaRole(
       {
@@ -409,7 +409,7 @@ export class ServerRole {
       resume,
       stream,
     );
-    this.effects.apply();
+    this.roleBehavior.apply();
     onChange('replica');
     this.replicaRole.link.start();
   }

@@ -27,7 +27,7 @@ export interface FlushedComponents {
   readonly failover: CoordinatedFailover;
   readonly groupSwitchover: GroupSwitchover;
   readonly group: DurableGroup;
-  readonly acknowledged: WriteQuorumWait;
+  readonly quorumWait: WriteQuorumWait;
   readonly backpressure: Backpressure;
   readonly guard: DataLossGuard;
   readonly asReplica: ReplicaRole | null;
@@ -49,7 +49,7 @@ export class EndOfTurnFlush {
     this.server.propagation.streamOffset = this.replication.history.offset;
     if (this.hasNewStreamBytes) return;
     this.hasNewStreamBytes = true;
-    this.replication.acknowledged.onAppended();
+    this.replication.quorumWait.onAppended();
     this.server.scheduleTurnEnd();
   };
 
@@ -79,7 +79,7 @@ export class EndOfTurnFlush {
   /** {@link BeforeRepliesRank.ReplicationStream} */
   readonly writeStream = (): void => {
     const { server, replication } = this;
-    const { replicas, history, acknowledged, asReplica } = replication;
+    const { replicas, history, quorumWait, asReplica } = replication;
     // A snapshot must not contain half of a script.
     if (this.needsSnapshotCheck && !server.suspension.isActive) {
       this.needsSnapshotCheck = false;
@@ -91,16 +91,16 @@ export class EndOfTurnFlush {
     }
     // A replica that has just joined the write quorum may confirm replies in this turn, and a new membership record is written in it.
     if (this.hasProgress) replication.group.onProgress();
-    acknowledged.appendRequest(this.hasNewStreamBytes);
+    quorumWait.appendRequest(this.hasNewStreamBytes);
     replicas.disconnectWithPendingReplies();
     replication.backpressure.update();
     if (this.hasNewStreamBytes) {
       this.hasNewStreamBytes = false;
       replication.guard.dataset.trackChanges();
-      replication.batches.feed(acknowledged.lateReplyMs);
+      replication.batches.feed(quorumWait.lateReplyMs);
     }
     // A replica of a durable group acknowledges now, because its master's clients wait for that.
-    if (asReplica === null || !acknowledged.group.isEnabled) return;
+    if (asReplica === null || !quorumWait.group.isEnabled) return;
     replication.group.onApplied(history.offset);
     asReplica.acknowledgeProgress(server.heldReplies.awaitsAof && !this.isAckRequested);
     this.isAckRequested = false;
@@ -110,7 +110,7 @@ export class EndOfTurnFlush {
   readonly useProgress = (): void => {
     if (!this.hasProgress) return;
     this.hasProgress = false;
-    this.replication.batches.onProgress(this.replication.acknowledged.reachedOffset);
+    this.replication.batches.onProgress(this.replication.quorumWait.reachedOffset);
     this.replication.waiters.onProgress();
     this.replication.groupSwitchover.onProgress();
     this.replication.failover.onProgress();

@@ -40,7 +40,7 @@ export class SentinelRequests {
   private timer: Timer | null = null;
   private onLost: (() => void) | null = null;
   private hasStockSentinel = false;
-  private readonly probe: SentinelTypeDetector;
+  private readonly typeDetector: SentinelTypeDetector;
 
   /** Probes the sentinels for their kind. */
   constructor(
@@ -51,14 +51,14 @@ export class SentinelRequests {
     private readonly isMaster = (fields: ReadonlyMap<string, string>) => fields.get('runid') === server.runId,
   ) {
     for (const sentinel of sentinels) this.query(sentinel);
-    this.probe = new SentinelTypeDetector(server, onChange);
+    this.typeDetector = new SentinelTypeDetector(server, onChange);
   }
 
   /** Whether further responses are not worth waiting for. Without any response the wait is longer, because a wrong guess costs more. */
   isSettled(waitedMs: number): boolean {
     if (this.hasVedetteSentinel || waitedMs >= PREFERRED_REPLICA_WAIT_MS) return true;
     if (this.hasResponse) return this.awaited.size === 0 || waitedMs >= RESPONSE_TIMEOUT_MS;
-    const { result } = this.probe;
+    const { result } = this.typeDetector;
     return result === 'own' || (this.awaited.size === 0 && result !== 'open');
   }
 
@@ -66,7 +66,7 @@ export class SentinelRequests {
   get needsFailoverCommand(): boolean {
     return this.hasResponse
       ? this.hasStockSentinel && !this.hasVedetteSentinel
-      : this.probe.result === 'stock';
+      : this.typeDetector.result === 'stock';
   }
 
   /** A stock sentinel is reachable that accepts commands about the master. */
@@ -101,7 +101,7 @@ export class SentinelRequests {
 
   close(): void {
     this.timer?.cancel();
-    this.probe.close();
+    this.typeDetector.close();
     for (const link of this.links) link.close();
   }
 

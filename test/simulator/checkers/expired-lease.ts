@@ -17,7 +17,7 @@ export function checkExpiredLease(scene: Scene): void {
       const replication = other.dataService?.replication;
       const former = replication?.group['machine'].leader?.committed;
       if (former?.group !== record.group || compareTerms(former.term, record.term) >= 0) continue;
-      if (replication?.acknowledged.hasLease === true)
+      if (replication?.quorumWait.hasLease === true)
         scene.violate('ended-lease', `${member.name} leads, and ${other.name} still answers reads`);
     }
   });

@@ -21,7 +21,7 @@ export function checkOneServingShard(scene: Scene): void {
   if (!hasShardElections(scene.plan)) return;
   const shards = new Map<string, Service>();
   scene.on('turn', ({ name }, { cluster, replication }) => {
-    const { group, acknowledged, history } = replication;
+    const { group, quorumWait, history } = replication;
     if (cluster?.view.usesShardElections !== true || !group.isLeading) return;
     if (!keepsShardGuarantees(scene)) return;
     const term = group.record?.term.number ?? 0;
@@ -31,7 +31,7 @@ export function checkOneServingShard(scene: Scene): void {
     if (term < before.term) return;
     const served = servedSlots(cluster);
     if (term === before.term && served.equals(before.slots.bitmap)) return;
-    const slots = acknowledged.hasReached(history.stream.lastWriteOffset)
+    const slots = quorumWait.hasReached(history.stream.lastWriteOffset)
       ? served.copy()
       : served.intersection(before.slots);
     shards.set(shard, { leader: name, term, slots });

@@ -41,10 +41,10 @@ class SingleTimer implements Timer {
 
 class RepeatingTimer implements Timer {
   private event: ProcessEvent;
-  private cancelled = false;
+  private isCanceled = false;
   private readonly onDue = (): void => {
     this.callback();
-    if (!this.cancelled) this.event = this.next();
+    if (!this.isCanceled) this.event = this.next();
   };
 
   constructor(
@@ -56,7 +56,7 @@ class RepeatingTimer implements Timer {
   }
 
   cancel(): void {
-    this.cancelled = true;
+    this.isCanceled = true;
     this.owner.world.cancel(this.event);
   }
 

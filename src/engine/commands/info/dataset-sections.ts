@@ -170,7 +170,7 @@ function writePersistence(server: Server, info: InfoWriter): void {
   info.field('loading_rdb_used_mem', 0);
   info.field('loading_loaded_bytes', loadedBytes);
   info.field('loading_loaded_perc', ((loadedBytes / Math.max(1, totalBytes)) * 100).toFixed(2));
-  info.field('loading_eta_seconds', loading.pace.secondsLeft);
+  info.field('loading_eta_seconds', loading.tracker.secondsLeft);
 }
 
 export function keyspaceSection(server: Server): InfoSection {

@@ -64,7 +64,7 @@ export class AofFileLoad {
   /** Bytes of the file before the last command that was executed, or before its transaction. */
   private unitStart = 0;
   private unitChecksum = EMPTY_CHECKSUM;
-  private readonly unmarked = new CommandsAwaitingOffset();
+  private readonly awaitingOffset = new CommandsAwaitingOffset();
   private readonly checksums = new FileChecksums();
   /**
    * Set while only zeros have followed the last valid byte. After a power failure some file systems leave zeros instead of the last bytes,
@@ -108,7 +108,7 @@ export class AofFileLoad {
     const { replay } = this.context;
     if (replay.isSuspended) return replay.afterwards(() => this.advance(() => this.loadCommands()));
     const readBytes = commands?.completeBytes ?? snapshot?.reader.offset ?? 0;
-    this.context.onProgress(this.unmarked.nextStart ?? readBytes);
+    this.context.onProgress(this.awaitingOffset.nextStart ?? readBytes);
     const isPaused = this.delay.isDue || replay.isSliceOver || snapshot?.reader.paused === true;
     if (!isPaused && blocks !== null) return this.readBlock(blocks);
     const delayMs = Math.max(1, this.delay.take() + (snapshot?.takeDelayMs() ?? 0));
@@ -177,11 +177,11 @@ export class AofFileLoad {
   }
 
   private loadCommands(): FileOutcome | null {
-    const { commands, delay, unmarked } = this;
+    const { commands, delay, awaitingOffset } = this;
     const { replay, position } = this.context;
     if (commands === null) return null;
     while (!delay.isDue && !replay.isSliceOver && !replay.isSuspended && replay.failure === null) {
-      const waiting = unmarked.next();
+      const waiting = awaitingOffset.next();
       if (waiting !== null) {
         this.execute(waiting);
         continue;
@@ -201,7 +201,7 @@ export class AofFileLoad {
         case 'annotation': {
           const checksum = commands.checksumAt(start);
           this.checksums.onAnnotation(commands.annotation, checksum, commands.completeBytes);
-          if (position.onAnnotation(commands.annotation, checksum)) unmarked.release();
+          if (position.onAnnotation(commands.annotation, checksum)) awaitingOffset.release();
           break;
         }
         case 'command': {
@@ -210,11 +210,11 @@ export class AofFileLoad {
             return { kind: 'unknown command', offset: start, name: request.text(0) };
           const mayWait = this.context.server.role === 'replica' && position.current !== null;
           position.leave();
-          const waits = mayWait || unmarked.count > 0;
+          const waits = mayWait || awaitingOffset.count > 0;
           // A file is truncated only before the first waiting command, or before a transaction.
-          const mayBeCut = (waits && unmarked.count === 0) || request.isWord(0, 'multi');
+          const mayBeCut = (waits && awaitingOffset.count === 0) || request.isWord(0, 'multi');
           const checksum = mayBeCut ? commands.checksumAt(start) : EMPTY_CHECKSUM;
-          if (waits) unmarked.add({ request: request.keep(), start, checksum });
+          if (waits) awaitingOffset.add({ request: request.keep(), start, checksum });
           else this.execute({ request, start, checksum });
         }
       }
@@ -249,11 +249,11 @@ export class AofFileLoad {
     const { unfinishedString, completeBytes: offset } = this.commands;
     const reason = describeWrongLength(unfinishedString);
     if (reason !== null) return { kind: 'malformed', offset, reason };
-    const { unmarked } = this;
-    if (unmarked.count > 0) {
-      if (this.commands.isInsideItem || unmarked.endsInTransaction) return this.dropUnmarked();
+    const { awaitingOffset } = this;
+    if (awaitingOffset.count > 0) {
+      if (this.commands.isInsideItem || awaitingOffset.endsInTransaction) return this.dropUnmarked();
       // Another program has written these commands. After them the file is read to its end again.
-      unmarked.release();
+      awaitingOffset.release();
       return this.loadCommands();
     }
     if (context.replay.isInTransaction) {
@@ -272,12 +272,12 @@ export class AofFileLoad {
   }
 
   private dropUnmarked(): FileOutcome {
-    const { unmarked, context } = this;
-    const { count, start: completeBytes, endsInTransaction: inTransaction, checksum } = unmarked;
+    const { awaitingOffset, context } = this;
+    const { count, start: completeBytes, endsInTransaction: inTransaction, checksum } = awaitingOffset;
     context.server.log.notice(
       `The last write to the AOF is incomplete. Its first ${count} commands are skipped, because the master resends them.`,
     );
-    unmarked.clear();
+    awaitingOffset.clear();
     context.position.stayAtMark();
     return { kind: 'torn', completeBytes, inTransaction, checksum };
   }

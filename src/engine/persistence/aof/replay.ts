@@ -12,14 +12,14 @@ const SLICE_MS = 25;
 
 export class Replay {
   private readonly client: Client;
-  private readonly watch: ReplayErrorMonitor;
+  private readonly replayErrors: ReplayErrorMonitor;
   private sliceEndMs = Infinity;
 
   constructor(private readonly server: Server) {
     this.client = server.clients.createInternal('normal');
     this.client.propagates = false;
     // An AOF lacks the writes that were not propagated (redis.set_repl, DEBUG POPULATE), so later commands may meet other data.
-    this.watch = new ReplayErrorMonitor(this.client, {
+    this.replayErrors = new ReplayErrorMonitor(this.client, {
       mayDiffer: () => true,
       onError: (error) => this.logError(error),
     });
@@ -27,7 +27,7 @@ export class Replay {
 
   /** The error after which the load must not continue; null without one. */
   get failure(): ReplayError | null {
-    return this.watch.failure;
+    return this.replayErrors.failure;
   }
 
   /** Whether MULTI has been read and EXEC has not. */
@@ -78,7 +78,7 @@ export class Replay {
   /** Executes a command, or adds it to the transaction that is being read. */
   execute(request: Request): void {
     const { server, client } = this;
-    this.watch.beginCommand();
+    this.replayErrors.beginCommand();
     server.dispatcher.process(client, request);
     if (this.isSuspended) this.afterwards(() => client.reply.clear());
     else client.reply.clear();

@@ -29,7 +29,7 @@ export class RewriteScheduler {
   /** The execution time of the slow writes that the base contains, and of those that the running rewrite's base will contain. */
   private slowMsInBase = 0;
   private slowMsInRewrite = 0;
-  private readonly limit: RewriteBackoff;
+  private readonly backoff: RewriteBackoff;
 
   constructor(
     private readonly server: Server,
@@ -37,7 +37,7 @@ export class RewriteScheduler {
     private readonly directory: AofDirectory,
     private readonly log: RewrittenAof,
   ) {
-    this.limit = new RewriteBackoff(server.log);
+    this.backoff = new RewriteBackoff(server.log);
     snapshots.idleListeners.push(() => this.current?.onSnapshotIdle());
   }
 
@@ -119,7 +119,7 @@ export class RewriteScheduler {
     if (this.isScheduled) {
       // A replica is not in sync in its durable group until it has an AOF, and a failed AOF refuses writes.
       const isUrgent = this.log.rewriteMode === 'begin' && (config.isDurable || !status.aofLastWriteOk);
-      if (!this.limit.holds(failures, nowMs, isUrgent)) this.begin();
+      if (!this.backoff.holds(failures, nowMs, isUrgent)) this.begin();
       return;
     }
     const { rewriteMode, sizeBytes, baseBytes } = this.log;
@@ -128,7 +128,7 @@ export class RewriteScheduler {
     // Under heavy writes, rewrites would otherwise abort every consistency check.
     if (this.snapshots.isFingerprinting) return;
     const slowMs = this.server.dispatcher.timing.slowWriteMs - this.slowMsInBase;
-    if (sizeBytes + slowMs * BYTES_PER_SLOW_WRITE_MS < dueAtBytes || this.limit.holds(failures, nowMs))
+    if (sizeBytes + slowMs * BYTES_PER_SLOW_WRITE_MS < dueAtBytes || this.backoff.holds(failures, nowMs))
       return;
     if (this.server.ports.administration?.defersRewrite?.() === true) return;
     const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;

@@ -37,7 +37,7 @@ class Shards {
         (name) =>
           world.names.includes(name) &&
           world.cluster(name).view.isServing &&
-          world.service(name).replication.acknowledged.hasReached(1),
+          world.service(name).replication.quorumWait.hasReached(1),
       );
     world.until(() => find() !== undefined, 5000);
     return find()!;

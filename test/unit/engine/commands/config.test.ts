@@ -61,7 +61,7 @@ describe('CONFIG SET', () => {
       startedAtMs: 0,
       totalBytes: 1,
       loadedBytes: 0,
-      pace: { secondsLeft: -1 },
+      tracker: { secondsLeft: -1 },
       isAsync: false,
     };
     expect(client.call('CONFIG', 'SET', 'dir', '/')).toEqual(

@@ -165,23 +165,25 @@ test('the status has the time in force', async () => {
 
 describe('the limit of a silence', () => {
   test('grows with the round trip, but not with one slow answer', () => {
-    const limit = new AdaptiveHeartbeatTimeout(3000);
-    expect(limit.at(0)).toBe(400);
-    for (const ms of [60, 900]) limit.recordRoundTrip(ms);
-    expect(limit.at(0)).toBe(580);
+    const heartbeatTimeout = new AdaptiveHeartbeatTimeout(3000);
+    expect(heartbeatTimeout.at(0)).toBe(400);
+    for (const ms of [60, 900]) heartbeatTimeout.recordRoundTrip(ms);
+    expect(heartbeatTimeout.at(0)).toBe(580);
   });
 
   test('stays above a silence for a quarter of an hour, and then shrinks', () => {
-    const limit = new AdaptiveHeartbeatTimeout(3000);
-    limit.recordSilence(0, 1000);
-    limit.recordSilence(10 * MINUTE_MS, 260);
-    expect([0, 15, 16, 17].map((minutes) => limit.at(minutes * MINUTE_MS))).toEqual([1500, 1500, 750, 400]);
+    const heartbeatTimeout = new AdaptiveHeartbeatTimeout(3000);
+    heartbeatTimeout.recordSilence(0, 1000);
+    heartbeatTimeout.recordSilence(10 * MINUTE_MS, 260);
+    expect([0, 15, 16, 17].map((minutes) => heartbeatTimeout.at(minutes * MINUTE_MS))).toEqual([
+      1500, 1500, 750, 400,
+    ]);
   });
 
   test('stays while similar silences come again, and never exceeds the timeout', () => {
-    const limit = new AdaptiveHeartbeatTimeout(3000);
-    limit.recordSilence(0, 2500);
-    limit.recordSilence(10 * MINUTE_MS, 2000);
-    expect(limit.at(25 * MINUTE_MS)).toBe(3000);
+    const heartbeatTimeout = new AdaptiveHeartbeatTimeout(3000);
+    heartbeatTimeout.recordSilence(0, 2500);
+    heartbeatTimeout.recordSilence(10 * MINUTE_MS, 2000);
+    expect(heartbeatTimeout.at(25 * MINUTE_MS)).toBe(3000);
   });
 });
