@@ -105,6 +105,7 @@ export class ReplicatedServer {
     }
     const log = createLogger({ platform, level: 'verbose', file: '', role: 'M', format: 'redis' });
     this.server = new Server({ platform, config, log, mode: 'standalone' });
+    this.server.shutdown.exit = () => undefined;
     this.server.commands.register([...dataCommands, ...serverCommands]);
     this.persistence = new Persistence(this.server);
     this.migration = new Migration(this.server);

@@ -51,6 +51,7 @@ export class TestServer implements ServerUnderTest {
       isEnabled: () => true,
     };
     this.server = new Server({ platform, config, log, mode: surroundings.mode ?? 'standalone' });
+    this.server.shutdown.exit = () => undefined;
     this.server.commands.register([...dataCommands, ...serverCommands]);
     addServerSections(this.server);
     this.server.propagation.addSink({
