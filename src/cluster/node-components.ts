@@ -237,7 +237,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
     role,
     shardRole,
     manualFailover,
-    rediscovery: rediscovery,
+    rediscovery,
     state,
     voter,
     candidate,
