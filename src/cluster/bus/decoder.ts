@@ -152,7 +152,7 @@ function readHeader(bytes: Buffer): MessageHeader | string {
     shardElections: shardElectionsIn(bytes[HeaderOffset.ownFlags], bytes[HeaderOffset.moreOwnFlags]),
     isPaused: (messageFlags & MessageFlag.paused) !== 0,
     isForced: (messageFlags & MessageFlag.forceAck) !== 0,
-    isRepeated: (bytes[HeaderOffset.moreOwnFlags] & MoreVedetteFlag.repeatedRequest) !== 0,
+    isConditional: (bytes[HeaderOffset.moreOwnFlags] & MoreVedetteFlag.conditionalRequest) !== 0,
     knowsExtensions: (messageFlags & MessageFlag.extensions) !== 0,
   };
 }

@@ -103,7 +103,7 @@ function writeHeader(bytes: Buffer, header: MessageHeader): void {
     (header.shardElections === 'leading' ? VedetteFlag.leadsShard : 0);
   bytes[HeaderOffset.moreOwnFlags] =
     (header.shardElections === 'non-durable' ? MoreVedetteFlag.nonDurable : 0) |
-    (header.isRepeated ? MoreVedetteFlag.repeatedRequest : 0);
+    (header.isConditional ? MoreVedetteFlag.conditionalRequest : 0);
 }
 
 function writePayload(bytes: Buffer, body: MessageBody): void {

@@ -65,8 +65,8 @@ export interface MessageHeader {
   readonly isPaused: boolean;
   /** A request for votes in a manual failover: the master need not have failed. */
   readonly isForced: boolean;
-  /** A request for votes that Redis would not send yet, because it follows one that has failed. */
-  readonly isRepeated: boolean;
+  /** A request for votes that a voter must deny if the sender's master answers it. Stock voters ignore the flag. */
+  readonly isConditional: boolean;
   /** The sender is in the zone that it prefers for masters. */
   readonly isInPreferredZone: boolean;
   /** The sender's `durable-handicap`. */

@@ -49,7 +49,7 @@ export const GossipOffset = {
 export const MessageFlag = { paused: 1, forceAck: 2, extensions: 4 } as const;
 
 export const VedetteFlag = { preferredZone: 1, cannotWrite: 2, shardElections: 4, leadsShard: 8 } as const;
-export const MoreVedetteFlag = { nonDurable: 1, repeatedRequest: 2 } as const;
+export const MoreVedetteFlag = { nonDurable: 1, conditionalRequest: 2 } as const;
 /** The upper bits of the header byte `ownFlags` hold the election penalty. */
 export const ELECTION_PENALTY_SHIFT = 4;
 

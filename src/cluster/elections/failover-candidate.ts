@@ -171,7 +171,7 @@ export class FailoverCandidate {
   }
 
   /**
-   * Whether the election starts without a delay. The delay stays if the master still responds and may recover, and for a replica without
+   * Whether the election starts without a delay. The delay stays if the master is merely unfit and may recover, and for a replica without
    * data, so that better replicas have time to announce themselves.
    */
   private isFast(master: KnownNode): boolean {
@@ -239,10 +239,10 @@ export class FailoverCandidate {
    */
   private seekVotes(master: KnownNode, isManual: boolean, openEpoch: Epoch | null): number | null {
     const { context, election, manualFailover, losslessCheck, group } = this.dependencies;
-    // Stock masters would grant the request, so it is not even sent.
-    if (this.isRepetition(master) && isResponding(master, context.nowMs, context.nodeTimeoutMs)) {
+    const heldUntilMs = this.repetitionHeldUntilMs(master);
+    if (context.nowMs < heldUntilMs) {
       this.publishBlocker(master, { cause: 'own-candidacy', why: 'master-responds' });
-      return master.pongReceivedMs + context.nodeTimeoutMs;
+      return heldUntilMs;
     }
     if (!isManual && group.promisedOtherForMs < RIVAL_GRACE_MS) {
       const retryAtMs = context.nowMs + Math.ceil(RIVAL_GRACE_MS - group.promisedOtherForMs);
@@ -280,13 +280,25 @@ export class FailoverCandidate {
   }
 
   /**
-   * Whether the next request follows a failed one, and could replace a master that has recovered and taken writes meanwhile. A durable group
-   * loses none, and a master that has lost its data has to be replaced although it responds.
+   * Whether the voters must keep a master that responds to them, because it may have taken writes since it was marked as FAIL. A durable
+   * group loses none, and a master that has lost its data has to be replaced although it responds.
    */
-  private isRepetition(master: KnownNode): boolean {
-    const { election, group, masterHealth, manualFailover } = this.dependencies;
+  private isConditional(master: KnownNode): boolean {
+    const { context, group, masterHealth, manualFailover } = this.dependencies;
     const isNeededAnyway = manualFailover.isReady || group.record !== null || masterHealth.isUnfit(master);
-    return election.candidacy.epoch !== null && !isNeededAnyway;
+    return context.values['cluster-election-delay'] === 'fast' && !isNeededAnyway;
+  }
+
+  /**
+   * A request is not repeated while the master responds, because stock voters ignore its condition. That ends when Redis would ask again:
+   * a voter that still has the FAIL mark then does not reach the master.
+   */
+  private repetitionHeldUntilMs(master: KnownNode): number {
+    const { election, context } = this.dependencies;
+    const { nowMs, nodeTimeoutMs } = context;
+    const isRepetition = election.candidacy.epoch !== null && this.isConditional(master);
+    if (!isRepetition || !isResponding(master, nowMs, nodeTimeoutMs)) return nowMs;
+    return Math.min(master.pongReceivedMs + nodeTimeoutMs, master.failedAtMs + 4 * nodeTimeoutMs);
   }
 
   /** Retry soon if the master's machine is silent, because the other members may notice that slightly later than this one. */
@@ -303,12 +315,8 @@ export class FailoverCandidate {
     const { context, election, messenger, events } = this.dependencies;
     const { view, store, log, nowMs } = context;
     const { candidacy } = election;
-    // Some voters may not have received the FAIL message yet. Resending it on the same connection makes it arrive before the vote request.
-    // An old FAIL is not resent, because the voters may have newer information.
     const isFast = this.isFast(master);
-    const flags = { isForced: this.isForced(master), isRepeated: this.isRepetition(master) };
-    if (isFast && !flags.isForced && nowMs - master.failedAtMs < context.nodeTimeoutMs)
-      messenger.broadcastFail(master);
+    const flags = { isForced: this.isForced(master), isConditional: this.isConditional(master) };
     if (openEpoch !== null) {
       candidacy.onVotesRequested(openEpoch, nowMs);
       messenger.requestVotes(flags, candidacy.voters);

@@ -25,7 +25,7 @@ export class FailoverVoter {
       configEpoch: header.configEpoch,
       slots: header.slots,
       isForced: header.isForced,
-      isRepeated: header.isRepeated,
+      isConditional: header.isConditional,
       mayRepeatRequest: values['cluster-election-delay'] === 'fast' && !header.isForced,
     };
     const denial = decideVote(view, request, nowMs, nodeTimeoutMs);

@@ -29,9 +29,9 @@ import { flagBits } from '../view/node-flags.js';
 import type { WorkScheduler } from '../work-scheduler.js';
 import type { FsyncStall } from '../../engine/server/fsync-stall.js';
 
-type VoteRequestFlags = Pick<MessageHeader, 'isForced' | 'isRepeated'>;
+type VoteRequestFlags = Pick<MessageHeader, 'isForced' | 'isConditional'>;
 
-const NO_VOTE_REQUEST: VoteRequestFlags = { isForced: false, isRepeated: false };
+const NO_VOTE_REQUEST: VoteRequestFlags = { isForced: false, isConditional: false };
 const NOBODY: ReadonlySet<NodeId> = new Set();
 /** See {@link BusMessageSender.broadcastPongSoon}. */
 const BROADCAST_INTERVAL_MS = 50;
@@ -263,7 +263,7 @@ export class BusMessageSender {
       : 'supported';
   }
 
-  private header(body: MessageBody, { isForced, isRepeated }: VoteRequestFlags): MessageHeader {
+  private header(body: MessageBody, { isForced, isConditional }: VoteRequestFlags): MessageHeader {
     const { context, lineage } = this.dependencies;
     const { view, values } = context;
     const { myself } = view;
@@ -287,7 +287,7 @@ export class BusMessageSender {
       shardElections: this.shardElections,
       isPaused: view.isPausedForFailover,
       isForced,
-      isRepeated,
+      isConditional,
       knowsExtensions: 'extensions' in body,
     };
   }

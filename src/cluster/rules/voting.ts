@@ -20,8 +20,8 @@ export interface VoteRequest {
   readonly slots: Uint8Array;
   /** A manual failover: the candidate's master need not have failed. */
   readonly isForced: boolean;
-  /** The candidate has asked before. Its master may have recovered since then, and have writes that it lacks. */
-  readonly isRepeated: boolean;
+  /** The request is void if the candidate's master responds, because that master may have writes that the candidate lacks. */
+  readonly isConditional: boolean;
   /**
    * With `cluster-election-delay fast` the candidate may repeat its request immediately, and gets the same vote again or, in a newer epoch,
    * a new one. Redis makes it wait so that the winner of an election can announce itself, but a replica that asks again has not won.
@@ -65,7 +65,7 @@ export function decideVote(
   if (candidate.isMaster) return { why: 'candidate-is-master' };
   if (master === null) return { why: 'unknown-master' };
   if (master.health !== 'failed' && !request.isForced) return { why: 'master-is-up' };
-  if (request.isRepeated && isResponding(master, nowMs, nodeTimeoutMs)) return { why: 'master-is-up' };
+  if (request.isConditional && isResponding(master, nowMs, nodeTimeoutMs)) return { why: 'master-is-up' };
   const waitMs = waitAfterVoteMs(master, request, nowMs, nodeTimeoutMs);
   if (waitMs > 0) return { why: 'voted-lately', forMs: waitMs };
   const claimed = new SlotSet(request.slots).difference(view.unclaimed);

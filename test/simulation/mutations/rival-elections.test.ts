@@ -7,6 +7,7 @@ import type { Fault } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { at, clusterScenario, sentinelScenario } from '../../simulator/scenarios/scenarios.js';
 import { FailoverVoter } from '../../../src/cluster/elections/failover-voter.js';
+import { BusMessageSender } from '../../../src/cluster/messaging/bus-message-sender.js';
 import { testMutations } from './mutation.js';
 import { all, patch, type Patch } from './patch.js';
 
@@ -136,7 +137,7 @@ testMutations([
         'handleRequest',
         (original) =>
           function (this: FailoverVoter, candidate, header) {
-            original.call(this, candidate, { ...header, isRepeated: false });
+            original.call(this, candidate, { ...header, isConditional: false });
           },
       ),
     // The first requests are lost with their connections. By the next one the voters hear m1 again, and its replica does not.
@@ -149,6 +150,27 @@ testMutations([
           at(1900, 700, { kind: 'slow-link', left: ['r1-1'], right: ['m2', 'm3'], minMs: 300, maxMs: 300 }),
           at(2600, 0, { kind: 'cut', left: ['r1-1'], right: ['m2', 'm3'] }),
         ],
+        { electionDelay: 'fast' },
+      ),
+    timings: 3,
+    rules: ['recovered-master'],
+  },
+  {
+    name: 'the first request for votes has no condition',
+    apply: () =>
+      patch(
+        BusMessageSender,
+        'requestVotes',
+        (original) =>
+          function (this: BusMessageSender, flags, except) {
+            original.call(this, { ...flags, isConditional: false }, except);
+          },
+      ),
+    // The replica reads the FAIL message when the voters hear m1 again.
+    plan: (seed) =>
+      clusterScenario(
+        seed,
+        [at(1000, 1800, { kind: 'pause', target: 'm1' }), at(1000, 2300, { kind: 'pause', target: 'r1-1' })],
         { electionDelay: 'fast' },
       ),
     timings: 3,

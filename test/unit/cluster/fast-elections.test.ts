@@ -3,6 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { ClusterWorld } from '../../support/cluster-world.js';
 
 const TIMEOUT_MS = 1000;
+/** The voters for m1's replica in a cluster of three masters. */
+const VOTERS = ['m2', 'm3'];
 /** A write of nodes.conf takes up to 5 ms in these worlds, and a message 1 ms. */
 const CONDITIONS = { latency: 1, syncLatency: { minMs: 1, maxMs: 5 } };
 
@@ -130,6 +132,51 @@ describe('a master that recovers after the first request for votes was lost', ()
     cluster.advance(100);
     expect(replacementMs(cluster, 3, ['m1'])).toBeLessThan(TIMEOUT_MS);
   });
+});
+
+describe('a replica that was stopped together with its master, and continues after it', () => {
+  function masterRecovered(seed: number): ClusterWorld {
+    const cluster = ClusterWorld.of(3, 1, [], { ...CONDITIONS, seed });
+    cluster.call('m1', 'SET', 'b', '1');
+    cluster.advance(10);
+    for (const name of ['m1', 'r1-1']) cluster.pause(name);
+    cluster.until(() => VOTERS.every((name) => cluster.seen(name, 'm1').health === 'failed'));
+    cluster.advance(100);
+    cluster.resume('m1');
+    return cluster;
+  }
+
+  it('does not bring back a failure that the voters have cleared', () => {
+    for (let seed = 1; seed <= 6; seed++) {
+      const cluster = masterRecovered(seed);
+      const isCleared = () => VOTERS.every((name) => cluster.seen(name, 'm1').health === 'alive');
+      cluster.until(isCleared);
+      cluster.resume('r1-1');
+      for (let elapsedMs = 0; elapsedMs < 6 * TIMEOUT_MS; elapsedMs += 100) {
+        cluster.advance(100);
+        expect([isCleared(), cluster.claimants(0)]).toEqual([true, ['m1']]);
+      }
+    }
+  });
+
+  it('gets no vote from voters that reach the master and still have the FAIL mark', () => {
+    for (let seed = 1; seed <= 6; seed++) {
+      const cluster = masterRecovered(seed);
+      cluster.advance(100);
+      cluster.resume('r1-1');
+      cluster.advance(10 * TIMEOUT_MS);
+      expect([cluster.claimants(0), cluster.eventsOf('vote-cast')]).toEqual([['m1'], []]);
+    }
+  });
+});
+
+it('a replica replaces a master that only it reaches, although its first request for votes was lost', () => {
+  const cluster = ClusterWorld.of(3, 1, [], CONDITIONS);
+  const { messenger } = cluster.cluster('r1-1')['components'];
+  vi.spyOn(messenger, 'requestVotes').mockImplementationOnce(() => undefined);
+  cluster.virtualWorld.network.partition(['m1'], VOTERS);
+  cluster.until(() => cluster.claimants(0).includes('r1-1'), 7 * TIMEOUT_MS);
+  expect(cluster.winners().size).toBe(1);
 });
 
 describe("with voters that follow Redis's rules", () => {

@@ -70,7 +70,7 @@ function message(body: MessageBody, overrides: Partial<MessageHeader> = {}): Buf
       shardElections: 'unsupported',
       isPaused: false,
       isForced: true,
-      isRepeated: false,
+      isConditional: false,
       knowsExtensions: false,
       ...overrides,
     },

@@ -33,7 +33,7 @@ function header(overrides: Partial<MessageHeader> = {}): MessageHeader {
     shardElections: 'unsupported',
     isPaused: false,
     isForced: false,
-    isRepeated: false,
+    isConditional: false,
     knowsExtensions: false,
     ...overrides,
   };

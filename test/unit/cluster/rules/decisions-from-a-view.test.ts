@@ -211,7 +211,7 @@ describe('a vote', () => {
       configEpoch: toEpoch(2),
       slots: bitmapOf(2, 3),
       isForced: false,
-      isRepeated: false,
+      isConditional: false,
       mayRepeatRequest: false,
     };
     return { view, request, master };
