@@ -162,6 +162,7 @@ export function createNodeComponents(foundation: NodeFoundation) {
   });
   const ownership = new SlotOwnership({
     hasGranted: () => slotMigrations.hasGranted,
+    grantedSlots: () => slotMigrations.grantedSlots,
     context,
     messenger,
     events,

@@ -9,6 +9,7 @@ import { toNodeId } from '../../failover/node-ids.js';
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import type { Server } from '../../engine/server/server.js';
 import type { DatasetLineage } from '../elections/dataset-lineage.js';
+import { describeNode } from '../events/failover-event-publisher.js';
 import type { SlotMoveRecords } from '../slots/slot-move-records.js';
 import type { NodeContext } from '../node-context.js';
 import type { CompletedSlotImports } from '../rules/completed-slot-imports.js';
@@ -115,6 +116,24 @@ export class OpenSlots {
 
   close(): void {
     this.importRestorer.close();
+  }
+
+  /**
+   * Handles slots that another shard has taken from this master. Those that still have keys here stay open as imports, because nothing
+   * shows that the new owner has the keys.
+   */
+  keepUnmovedKeys(slots: SlotSet, owner: KnownNode): void {
+    const { context, slotIndex } = this.dependencies;
+    const { view, log, store } = context;
+    for (const slot of slots) view.migratingTo.delete(slot);
+    const occupied = SlotSet.of([...slots].filter((slot) => slotIndex.countIn(slot) > 0));
+    if (occupied.size === 0) return;
+    for (const slot of occupied) view.importingFrom.set(slot, owner);
+    store.save();
+    log.warning(
+      `Slots ${formatRanges(occupied)} were assigned to node ${describeNode(owner)}, but this node still has keys of them. ` +
+        'Keeping the keys, in importing state. To move them, use --cluster fix.',
+    );
   }
 
   /** Writes the records for all changes so far. */

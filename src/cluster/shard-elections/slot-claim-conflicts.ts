@@ -7,7 +7,6 @@ import type { Reply } from '../../client/reply.js';
 import type { Server } from '../../engine/server/server.js';
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
 import type { DurableGroup } from '../../replication/group/durable-group.js';
-import { describeNode } from '../events/failover-event-publisher.js';
 import type { BusMessageSender } from '../messaging/bus-message-sender.js';
 import type { NodeContext } from '../node-context.js';
 import type { OpenSlots } from '../open-slots/open-slots.js';
@@ -139,20 +138,13 @@ export class SlotClaimConflicts {
   }
 
   private concede(slots: SlotSet, owner: KnownNode): void {
-    const { server, context, completedImports, openSlots, messenger } = this.dependencies;
-    const { view, store, log } = context;
+    const { context, completedImports, openSlots, messenger } = this.dependencies;
+    const { view, store } = context;
     if (slots.size === 0) return;
     completedImports.forget(slots);
     view.setOwnerOfAll(slots, owner);
     view.changedMoves.addAll(slots);
-    for (const slot of slots) view.migratingTo.delete(slot);
-    const occupied = SlotSet.of([...slots].filter((slot) => server.keyspace.slotIndex?.countIn(slot) !== 0));
-    for (const slot of occupied) view.importingFrom.set(slot, owner);
-    if (occupied.size > 0)
-      log.warning(
-        `Slots ${formatRanges(occupied)} were assigned to node ${describeNode(owner)}, but this node still has keys of them. ` +
-          'Keeping the keys, in importing state. To move them, use --cluster fix.',
-      );
+    openSlots.keepUnmovedKeys(slots, owner);
     openSlots.record();
     store.save();
     messenger.broadcastPongSoon();

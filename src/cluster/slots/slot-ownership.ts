@@ -1,6 +1,6 @@
 /**
  * Decides who owns each slot, from the claims, roles and config epochs that other nodes send in headers and UPDATEs. Messages can be late
- * or reordered, and either end of a slot move can fail over at any step. A wrong decision is expensive, because a master deletes the keys
+ * or reordered, and either end of a slot move can fail over at any step. A wrong decision is expensive, because a master stops serving the keys
  * of a slot that it loses.
  *
  * The invariant depends on the election mode. Under Redis's rules a slot belongs to the claimant with the highest config epoch, and a new
@@ -9,7 +9,7 @@
  *
  * Under Redis's rules this class adopts the sender's epoch, then its role (rules/demotion.ts), then its claims (rules/slot-claims.ts), and
  * corrects an outdated claim with an UPDATE. If this shard loses its last slot, the node usually becomes a replica of the claimant;
- * otherwise it deletes the keys of the lost slots. With shard elections a claim changes neither this node's role nor its own slots. A
+ * otherwise it deletes the lost slots' keys if they were moved. With shard elections a claim changes neither this node's role nor its own slots. A
  * conflicting claim starts a dispute, in which this master concedes only the slots that the claimant confirms by a commit
  * (shard-elections/).
  *
@@ -40,13 +40,15 @@ import {
 } from '../rules/slot-claims.js';
 import type { StateMonitor } from '../failure-detection/state-monitor.js';
 import type { KnownNode } from '../view/node.js';
-import { SlotSet, type Slot } from '../view/slots.js';
+import { SlotSet } from '../view/slots.js';
 import type { ShardEpoch } from '../shard-elections/shard-epoch.js';
 import type { SlotClaimConflicts } from '../shard-elections/slot-claim-conflicts.js';
 
 export interface SlotOwnershipDependencies {
   /** Whether this node has granted slots to another node and still claims them. A higher epoch would take them back. */
   readonly hasGranted: () => boolean;
+  /** The slots whose keys an atomic move has copied to their next owner. */
+  readonly grantedSlots: () => SlotSet;
   readonly context: NodeContext;
   readonly messenger: BusMessageSender;
   readonly events: FailoverEventPublisher;
@@ -239,7 +241,8 @@ export class SlotOwnership {
       store.saveBeforeSending();
       return;
     }
-    if (!role.leaveDemotedMaster() && outcome.lost.length > 0) this.dropLost(outcome.lost);
+    if (!role.leaveDemotedMaster() && outcome.lost.length > 0)
+      this.release(SlotSet.of(outcome.lost), claimant);
   }
 
   /** With shard elections a claim only determines where clients are redirected. */
@@ -289,20 +292,21 @@ export class SlotOwnership {
     view.setOwnerOfAll(lost, owner);
     store.saveBeforeSending();
     this.dependencies.messenger.broadcastPong();
-    this.dropLost([...lost]);
+    this.release(lost, owner);
   }
 
   /**
-   * Deletes the keys of lost slots. The loss is replicated before the deletions, so that no replica claims a slot with only some of its
-   * keys.
+   * Deletes the keys of lost slots if an atomic move has copied them, or without the guards. The loss is replicated before the deletions,
+   * so that no replica claims a slot with only some of its keys.
    */
-  private dropLost(slots: readonly Slot[]): void {
-    const { context, openSlots, slotDeletion } = this.dependencies;
-    const lost = SlotSet.of(slots);
+  private release(lost: SlotSet, owner: KnownNode): void {
+    const { context, openSlots, slotDeletion, grantedSlots } = this.dependencies;
+    const { view, values } = context;
     this.completedImports.forget(lost);
-    context.view.changedMoves.addAll(lost);
+    view.changedMoves.addAll(lost);
+    if (values['data-loss-guards']) openSlots.keepUnmovedKeys(lost.difference(grantedSlots()), owner);
     openSlots.record();
-    slotDeletion.begin(slots);
+    slotDeletion.begin([...lost].filter((slot) => !view.importingFrom.has(slot)));
   }
 
   /**

@@ -245,10 +245,15 @@ testMutations([
         'handleUpdate',
         (original) =>
           function (this: SlotOwnership, update) {
-            const { view } = this['dependencies'].context;
+            const { context, openSlots, slotDeletion } = this['dependencies'];
+            const { view } = context;
             const owner = view.find(update.owner);
-            if (owner !== undefined && view.slotsInDoubt === null)
-              this['dropLost'](applyClaims(view, owner, update.configEpoch, update.slots).lost);
+            if (owner !== undefined && view.slotsInDoubt === null) {
+              const { lost } = applyClaims(view, owner, update.configEpoch, update.slots);
+              for (const slot of lost) view.changedMoves.add(slot);
+              openSlots.record();
+              slotDeletion.begin(lost);
+            }
             original.call(this, update);
           },
       ),

@@ -101,6 +101,32 @@ describe('whole slots of a durable shard', () => {
   });
 });
 
+describe('a slot that an operator assigns to another master before its keys have moved', () => {
+  function reassigned(directives: readonly string[]): ReshardingWorld {
+    const world = withKey(1, directives);
+    world.call('m2', 'CLUSTER', 'SETSLOT', SLOT, 'IMPORTING', world.id('m1'));
+    world.call('m2', 'CLUSTER', 'SETSLOT', SLOT, 'NODE', world.id('m2'));
+    world.advance(1000);
+    expect(world.claimants(SLOT)).toEqual(['m2']);
+    return world;
+  }
+
+  it('keeps its keys as an open import, also after a failover', () => {
+    const world = reassigned(['data-loss-guards yes']);
+    expect(world.hasLine('m1', 'To move them, use --cluster fix')).toBe(true);
+    world.kill('m1');
+    const successor = world.successorIn(1);
+    world.advance(1000);
+    expect(world.call(successor, 'CLUSTER', 'COUNTKEYSINSLOT', SLOT)).toBe(1);
+    expect(world.call(successor, 'CLUSTER', 'NODES')).toContain(`[${SLOT}-<-${world.id('m2')}]`);
+  });
+
+  it('loses its keys without the guards, as in Redis', () => {
+    const world = reassigned(['data-loss-guards no']);
+    expect([world.call('m1', 'DBSIZE'), world.call('r1-1', 'DBSIZE')]).toEqual([0, 0]);
+  });
+});
+
 describe('the keys of a slot that the shard has given away are deleted', () => {
   it.each([false, true])('by a successor that has missed their deletion; after a restart: %s', (restarts) => {
     const world = withKey(1, ['appendonly yes']);
