@@ -218,6 +218,7 @@ export class Cluster implements BusHandler {
    * @param done receives null, or the error to log if the node cannot start
    */
   start(done: (error: string | null) => void): void {
+    if (!this.view.isObserved) throw new Error('the view of the cluster has no observer');
     this.lock.acquire((error) => {
       this.hasLock = error === null;
       // Write nodes.conf now, because otherwise a node that cannot write it would start and then exit at the first change.

@@ -199,7 +199,7 @@ export class OperatorActions implements ClusterActions {
     const { context, ownership } = this.dependencies;
     ownership.completedImports.forget(SlotSet.of([slot]));
     this.view.migratingTo.set(slot, target);
-    this.view.onChange();
+    this.view.notifyChange();
     if (this.keysIn(slot) > 0 || this.commitWaiter.isNeeded) context.store.saveForReply();
     else context.store.save('later');
   }

@@ -89,7 +89,7 @@ function setSlot(client: Client, given: readonly string[], context: SubcommandCo
   else if (isWord(action, 'stable') && args.length === 4) {
     actions.setStable(slot);
     // Clients may be blocked on keys of the import that has ended.
-    actions.view.onChange();
+    actions.view.notifyChange();
     whenConfirmed(client, context, () => reply.ok());
   } else {
     reply.error(INVALID);

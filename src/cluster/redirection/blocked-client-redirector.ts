@@ -22,11 +22,11 @@ export class BlockedClientRedirector {
     private readonly view: ClusterView,
     private readonly redirections: Redirections,
   ) {
-    view.onChange = () => {
+    view.observe(() => {
       if (this.isDue) return;
       this.isDue = true;
       server.scheduleTurnEnd();
-    };
+    });
   }
 
   /** The server calls this at the end of each turn. */

@@ -45,11 +45,6 @@ export class ClusterView {
   /** The current epoch and the last vote. A hard reset replaces it. */
   ledger = new VoteLedger();
   /**
-   * Called for every change of an owner, a master or the state, before the change is complete. So the receiver must
-   * wait for the end of the turn.
-   */
-  onChange: () => void = () => undefined;
-  /**
    * The shard that this node's dataset came from, if that is another shard than its own: the node has a new master
    * and has not synchronized with it yet. Null: the dataset is from the node's own shard.
    */
@@ -73,9 +68,30 @@ export class ClusterView {
   isReplicationTls = false;
 
   private serving = false;
+  /** Null while the view is read from nodes.conf, which comes before the server exists. */
+  private observer: (() => void) | null = null;
 
   constructor(readonly myself: KnownNode) {
     this.nodesById.set(myself.id, myself);
+  }
+
+  /** A node does not start without an observer. */
+  get isObserved(): boolean {
+    return this.observer !== null;
+  }
+
+  /**
+   * Installs the only observer.
+   * @param onChange called for every change of an owner, a master or the state. It must wait for the end of the turn, because the change is
+   * not complete yet.
+   */
+  observe(onChange: () => void): void {
+    if (this.isObserved) throw new Error('cluster view: the observer is installed twice');
+    this.observer = onChange;
+  }
+
+  notifyChange(): void {
+    this.observer?.();
   }
 
   /** `cluster_state` is `ok`: this node serves keys. */
@@ -86,7 +102,7 @@ export class ClusterView {
   set isServing(serving: boolean) {
     if (serving === this.serving) return;
     this.serving = serving;
-    this.onChange();
+    this.notifyChange();
   }
 
   /** All known nodes, with this one and those in handshake. */
@@ -196,7 +212,7 @@ export class ClusterView {
   }
 
   private beforeAssigning(owner: KnownNode | null): void {
-    this.onChange();
+    this.notifyChange();
     if (owner === this.myself) this.slotGainCount++;
     if (owner?.slots.size === 0 && this.hasReplicas) owner.acceptsMigration = true;
   }
@@ -209,7 +225,7 @@ export class ClusterView {
   /** Sets the master of a node; null: a master, or a replica whose master is unknown. The role does not change. */
   setMaster(node: KnownNode, master: KnownNode | null): void {
     if (node === master) throw new Error(`cluster view: node ${node.id} cannot be its own master`);
-    this.onChange();
+    this.notifyChange();
     if (node.master !== null) {
       node.master.replicas.delete(node);
       if (node.master.replicas.size === 0) node.master.acceptsMigration = false;
