@@ -39,8 +39,6 @@ export interface AofDirectoryOwner {
   chooseKept(): readonly AofFile[];
   /** Called before a rewrite replaces files that this process has not loaded. */
   beforeReplacingEarlier(): void;
-  /** Called as soon as a restart would load the base of a rewrite. @param isSavedSince a save has begun after that base's point in time */
-  onNewBase(isSavedSince: boolean): void;
 }
 
 export class AofDirectory {
@@ -64,7 +62,7 @@ export class AofDirectory {
     readonly temporaries: TemporaryFiles,
     private readonly locks: FileLocks,
     readonly rescuedFiles: RescuedFiles,
-    readonly owner: AofDirectoryOwner,
+    private readonly owner: AofDirectoryOwner,
   ) {
     this.watermark = new WatermarkFile(disk, () => this.manifestPath);
     this.failedSyncs = new FailedFsyncs(disk, () => this.manifestPath);

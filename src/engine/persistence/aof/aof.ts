@@ -19,12 +19,12 @@ import type { RescuedFiles } from '../rescued-files/rescued-files.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 import { UnloadedFileGuard } from '../unloaded-file-guard.js';
 import { AofAppender, type OpenIncrement } from './aof-appender.js';
-import { type AofDirectoryOwner, AofDirectory } from './aof-directory.js';
+import { AofDirectory } from './aof-directory.js';
 import { AofGates } from './aof-gates.js';
 import { openAofAtStart } from './aof-startup.js';
 import { namesPosition, needsConversion, type ReceivedSnapshot } from './replica-snapshot-base.js';
 import { AofRecovery } from './recovery/aof-recovery.js';
-import type { RewriteMode } from './rewrite.js';
+import type { RewriteMode, RewriteOwner } from './rewrite.js';
 import { RewriteScheduler, type RewrittenAof } from './rewrite-scheduler.js';
 import { EMPTY_AOF, type AofEnd } from './replication-offset-marks.js';
 import { FsyncWatermarkRecorder } from './fsync-watermark-recorder.js';
@@ -73,13 +73,12 @@ export class Aof implements RewrittenAof {
     temporaries: TemporaryFiles,
     locks: FileLocks,
     rescuedFiles: RescuedFiles,
-    onNewBase: AofDirectoryOwner['onNewBase'],
+    onNewBase: RewriteOwner['onNewBase'],
   ) {
     const { config, platform } = server;
     this.directory = new AofDirectory(config, platform.disk, temporaries, locks, rescuedFiles, {
       chooseKept: () => ports.replication.keptIncrements(),
       beforeReplacingEarlier: () => this.unloaded.setAsideAof(),
-      onNewBase,
     });
     this.directory.mayReplaceFiles = config.values.appendonly;
     this.unloaded = new UnloadedFileGuard(server, this.directory);
@@ -92,7 +91,7 @@ export class Aof implements RewrittenAof {
       open: (end, done) => this.openAtStart(end, done),
       scheduleRewrite: () => this.rewrites.schedule(),
     });
-    this.rewrites = new RewriteScheduler(server, snapshots, this.directory, this);
+    this.rewrites = new RewriteScheduler(server, snapshots, this.directory, this, onNewBase);
     this.watermark = new FsyncWatermarkRecorder(
       server,
       this.directory,

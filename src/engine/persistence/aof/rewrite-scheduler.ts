@@ -36,6 +36,7 @@ export class RewriteScheduler {
     private readonly snapshots: Snapshots,
     private readonly directory: AofDirectory,
     private readonly log: RewrittenAof,
+    private readonly onNewBase: RewriteOwner['onNewBase'],
   ) {
     this.backoff = new RewriteBackoff(server.log);
     snapshots.idleListeners.push(() => this.current?.onSnapshotIdle());
@@ -138,9 +139,10 @@ export class RewriteScheduler {
   }
 
   private ownerOf(mode: RewriteMode): RewriteOwner {
-    const { log } = this;
+    const { log, onNewBase } = this;
     return {
       switchLogTo: (handle) => log.switchTo(handle, mode),
+      onNewBase,
       onDone: (error) => {
         this.directory.rescuedFiles.releaseAfter(error);
         this.done(mode, error === null);

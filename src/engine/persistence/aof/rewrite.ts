@@ -42,6 +42,11 @@ export interface RewriteOwner {
    * Called at the moment of the snapshot: commands go to this file from now on. Returns false when that is impossible.
    */
   switchLogTo(handle: FileHandle): boolean;
+  /**
+   * Called as soon as a restart would load the new base.
+   * @param isSavedSince a save has begun after that base's point in time
+   */
+  readonly onNewBase: (isSavedSince: boolean) => void;
   /** After an error the old base is still in use. Not called after {@link Rewrite.abort}. */
   onDone(error: Error | null): void;
 }
@@ -270,7 +275,7 @@ export class Rewrite {
           owner.onDone(null);
         });
       },
-      () => directory.owner.onNewBase(server.persistenceStatus.saves > this.earlierSaves),
+      () => owner.onNewBase(server.persistenceStatus.saves > this.earlierSaves),
     );
   }
 
