@@ -22,7 +22,7 @@ export class LuaRunner {
     private readonly workPerSlice = 1000,
     memoryLimitBytes = 64 * 1024 * 1024,
   ) {
-    this.machine = new Machine(new Heap(memoryLimitBytes));
+    this.machine = new Machine(new Heap(memoryLimitBytes), () => []);
     openBase(this.machine);
     openStrings(this.machine);
     openTables(this.machine);

@@ -5,7 +5,7 @@ import { maxCallBytes } from './redis-call-encoder.js';
 import type { ScriptEngine } from './script-engine.js';
 import { LuaError } from './lua/error.js';
 import { InPlaceFunction } from './lua/function.js';
-import type { Machine } from './lua/machine.js';
+import type { Machine, Roots } from './lua/machine.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 import { addFunctions } from './lua/library/arguments.js';
@@ -22,7 +22,7 @@ export interface ScriptHost {
 
 /** What a store of scripts or functions needs. */
 export interface EngineHost extends ScriptHost {
-  createEngine(): ScriptEngine;
+  createEngine(roots: Roots): ScriptEngine;
 }
 
 export type ScriptLogLevel = 'debug' | 'verbose' | 'notice' | 'warning';

@@ -65,7 +65,7 @@ export class ScriptCache implements ReleasableMemory {
 
   get engine(): ScriptEngine {
     if (this.createdEngine !== null) return this.createdEngine;
-    const engine = this.host.createEngine();
+    const engine = this.host.createEngine(() => []);
     engine.setGlobal('KEYS', engine.list([]));
     engine.setGlobal('ARGV', engine.list([]));
     engine.makeReadOnly();

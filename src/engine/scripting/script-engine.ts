@@ -16,7 +16,7 @@ import { openCoroutines } from './lua/library/coroutines.js';
 import { openMath, ScriptRandom } from './lua/library/math.js';
 import { openStrings } from './lua/library/strings.js';
 import { openTables } from './lua/library/tables.js';
-import { Machine } from './lua/machine.js';
+import { Machine, type Roots } from './lua/machine.js';
 import { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 import type { ScriptClient } from './script-client.js';
@@ -30,11 +30,12 @@ export class ScriptEngine {
   /** @param randomSeed the first seed of `math.random` */
   constructor(
     heap: Heap,
+    roots: Roots,
     readonly scriptClient: ScriptClient,
     cpuClock: CpuClock,
     randomSeed: number,
   ) {
-    const machine = new Machine(heap);
+    const machine = new Machine(heap, roots);
     this.machine = machine;
     openBase(machine);
     openStrings(machine);

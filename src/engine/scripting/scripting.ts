@@ -13,6 +13,7 @@ import type { ForwardedArgument } from './forwarded-argument.js';
 import { FunctionStore } from './functions/store.js';
 import type { LuaFunction } from './lua/function.js';
 import { Heap } from './lua/heap.js';
+import type { Roots } from './lua/machine.js';
 import type { LuaTable } from './lua/table.js';
 import type { LuaValue } from './lua/value.js';
 import {
@@ -101,13 +102,14 @@ export class Scripting implements EngineHost {
   }
 
   /** Creates an engine with the table `redis`. The caller adds its own globals and then makes them read-only. */
-  createEngine(): ScriptEngine {
+  createEngine(roots: Roots): ScriptEngine {
     const { server } = this;
     const { processes, random } = server.platform;
     processes.optimizeEarly?.('scripts');
     const heap = new Heap(() => server.memory.process.scriptLimitBytes);
     const engine = new ScriptEngine(
       heap,
+      roots,
       new ScriptClient(server, () => this.allowsDeniedCommands, heap),
       () => processes.cpuSeconds().user,
       random.integer(0x7fffffff),

@@ -24,9 +24,8 @@ export class FunctionStore implements FunctionLibraries {
 
   get engine(): ScriptEngine {
     if (this.createdEngine !== null) return this.createdEngine;
-    const engine = this.host.createEngine();
+    const engine = this.host.createEngine(() => Array.from(this.byName.values(), ({ callback }) => callback));
     engine.makeReadOnly();
-    engine.machine.roots = () => Array.from(this.byName.values(), ({ callback }) => callback);
     this.createdEngine = engine;
     return engine;
   }

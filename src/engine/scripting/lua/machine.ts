@@ -30,6 +30,9 @@ const OUT_OF_MEMORY = 'not enough memory';
 const MAX_CALL_SITES = 0x3fff_ffff;
 const LOOP_VALUE_NAMES = ['initial value', 'limit', 'step'];
 
+/** Lists the values that the server holds besides the globals. They count as memory of the scripts. */
+export type Roots = () => Iterable<LuaValue>;
+
 export class Machine {
   readonly globals: LuaTable;
   stringMetatable: LuaTable | null = null;
@@ -42,8 +45,6 @@ export class Machine {
   current: Coroutine;
   /** The results of the script. Valid after {@link run} has returned true. */
   results: readonly LuaValue[] = [];
-  /** Values that the server holds besides the globals. They count as memory of the scripts. */
-  roots: () => Iterable<LuaValue> = () => [];
 
   private readonly main: Coroutine;
   private finished = true;
@@ -54,7 +55,10 @@ export class Machine {
   private callbackInput: LuaValue[] | LuaError = [];
   private killError: LuaError | null = null;
 
-  constructor(readonly heap: Heap) {
+  constructor(
+    readonly heap: Heap,
+    readonly roots: Roots,
+  ) {
     this.globals = new LuaTable(heap);
     this.current = this.main = new Coroutine(heap, null);
   }
