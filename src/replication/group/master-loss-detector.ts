@@ -54,7 +54,7 @@ export class MasterLossDetector {
   get loss(): 'refused' | 'silent' | null {
     const { values } = this.sources.server.config;
     const link = this.sources.link();
-    if (link === null || link.stateName === 'sync' || link.lastStreamMs === -Infinity) return null;
+    if (link === null || link.stateName === 'sync' || !link.hasReceivedStream) return null;
     if (link.isRefused && values['durable-down-when-refused']) return 'refused';
     const timeoutMs = values['durable-election-timeout'] || Infinity;
     return this.isMachineSilent || this.masterSilentMs >= timeoutMs ? 'silent' : null;

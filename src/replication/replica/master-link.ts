@@ -80,6 +80,9 @@ export interface LinkError {
   readonly reason: string;
 }
 
+/** The master's stream or snapshot on the link's earlier connections. */
+type FormerStream = { readonly kind: 'none' } | { readonly kind: 'ended'; readonly lastDataMs: number };
+
 export class MasterLink {
   /** The stream has worked, and now the master's port refuses connections. A dying process may still accept one, and then closes it. */
   isRefused = false;
@@ -93,7 +96,7 @@ export class MasterLink {
   private activeCatchUp: CatchUpSource | null = null;
   private pendingCatchUp: CatchUpSource | null = null;
   private lastIoMs: number;
-  private lastDataMs = -Infinity;
+  private formerStream: FormerStream = { kind: 'none' };
 
   constructor(
     private readonly server: ServerParts,
@@ -144,14 +147,21 @@ export class MasterLink {
     return this.lastIoMs;
   }
 
-  /**
-   * When bytes of the master's stream or snapshot last arrived; -Infinity if none have. Bytes of a catch-up from another replica do not
-   * count.
-   */
+  /** Whether this link has ever received the master's stream or snapshot. */
+  get hasReceivedStream(): boolean {
+    return this.isReceiving || this.formerStream.kind === 'ended';
+  }
+
+  /** When bytes of the master's stream or snapshot last arrived. A master that has sent none has been silent forever. */
   get lastStreamMs(): number {
+    if (this.isReceiving) return this.lastIoMs;
+    return this.formerStream.kind === 'ended' ? this.formerStream.lastDataMs : -Infinity;
+  }
+
+  /** A catch-up does not count, because its bytes come from another replica. */
+  private get isReceiving(): boolean {
     const { kind } = this.state;
-    const isReceiving = (kind === 'connected' || kind === 'transfer') && !this.isCatchingUp;
-    return isReceiving ? this.lastIoMs : this.lastDataMs;
+    return (kind === 'connected' || kind === 'transfer') && !this.isCatchingUp;
   }
 
   get stream(): StreamState {
@@ -403,7 +413,7 @@ export class MasterLink {
   }
 
   private markRefused(): void {
-    if (this.isRefused || this.lastDataMs === -Infinity) return;
+    if (this.isRefused || this.formerStream.kind === 'none') return;
     this.isRefused = true;
     this.server.beginTurn();
     this.owner.member.onMasterRefused();
@@ -570,7 +580,7 @@ export class MasterLink {
 
   /** Closes the connection of the present state. */
   private leave(state: LinkState): void {
-    this.lastDataMs = this.lastStreamMs;
+    if (this.isReceiving) this.formerStream = { kind: 'ended', lastDataMs: this.lastIoMs };
     if (this.isUp) this.streamState = { kind: 'down', sinceMs: this.server.steadyClock.nowMs() };
     this.state = { kind: 'waiting', timer: null };
     this.activeCatchUp = null;
