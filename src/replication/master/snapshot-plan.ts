@@ -35,9 +35,8 @@ export function planSnapshot(
   return { version, backLengths, isTranslated };
 }
 
-/** The form of the listpack back-lengths for a replica. Older releases of Vedette read only the long form. */
+/** The form of the listpack back-lengths for a replica. Vedette reads both, and announces itself as Valkey 9.0. */
 function backLengthsFor(replica: HandshakeCapabilities, source: ReplicaSnapshots): BackLengthForm {
-  if (replica.readsAllDialects) return 'long';
   if (replica.valkeyVersion !== null)
     return replica.valkeyVersion >= valkeyVersionOf(9, 1) ? 'short' : 'long';
   if (replica.isRedis8) return source.backLengths(true);
