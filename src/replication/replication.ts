@@ -22,7 +22,7 @@ import {
 import { DiskBacklog } from './disk-backlog/disk-backlog.js';
 import { DurableGroup } from './group/durable-group.js';
 import { SentinelAnnouncements, announceChange } from './switchover/sentinel-announcements.js';
-import { peerChecks } from './group/peer-reachability-checks.js';
+import { groupChecks } from './group/failover-checks.js';
 import { saveRole } from './group/save-role.js';
 import { GroupSwitchover } from './switchover/group-switchover.js';
 import { shutdownSwitchover, type SwitchoverStrategy } from './switchover/shutdown-switchover.js';
@@ -338,6 +338,14 @@ export class Replication {
     return this.group.stateName !== 'leading' || term === undefined || offset === 0 ? null : { term, offset };
   }
 
+  /** A self-managing group may depend on the paused server, so CLIENT PAUSE has a maximum duration there. */
+  private get maxPauseMs(): number {
+    const { config, mode, ports } = this.server;
+    const isManagedNode = mode === 'cluster' && ports.administration !== null;
+    const timeoutMs = config.values[isManagedNode ? 'cluster-node-timeout' : 'durable-election-timeout'];
+    return this.group.isEnabled && timeoutMs > 0 ? 2 * timeoutMs : Infinity;
+  }
+
   private createGroup({ aof }: Persistence): DurableGroup {
     const { server, history, replicas, turnEnd } = this;
     return new DurableGroup({
@@ -461,7 +469,9 @@ export class Replication {
         replicationMemory(history, translated.history, replicas, diskBacklog.recorder.unrecordedBytes),
       exemptOutputBytes: (replica) => this.backpressure.exemptBytesOf(replica),
       keepsExpiredKeys: () => this.serverRole.keepsExpiredKeys,
-      failoverChecks: () => peerChecks(server, this.group),
+      sparesFromKill: (sender, target) => this.serverRole.formerClients.sparesFromKill(sender, target),
+      maxPauseMs: () => this.maxPauseMs,
+      failoverChecks: () => groupChecks(server, this.group),
     });
     persistence.portTable.install('replication', {
       position: () => this.streamPosition,

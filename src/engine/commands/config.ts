@@ -9,7 +9,7 @@ import { DeferredReply } from '../server/clients/deferred-reply.js';
 import type { CommandFlag, CommandSpec } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
 import { SYNTAX_ERROR } from './error-texts.js';
-import { replyWithChecks, stateFileTrials } from './failover-checks.js';
+import { replyWithChecks, stateFileTrial } from './failover-checks.js';
 import { writeHelp } from './help.js';
 
 function get(client: Client, request: Request): void {
@@ -58,6 +58,15 @@ function set(client: Client, request: Request): void {
     if (wasBlocked) server.blocking.release(client);
   });
   if (!isSettled) blocking.block(client, 0, null, () => undefined);
+}
+
+function checkFailover(client: Client, request: Request): void {
+  const { config, platform, ports } = client.server;
+  const { values } = config;
+  replyWithChecks(client, request.texts(2), [
+    ...(values['cluster-enabled'] ? [stateFileTrial(platform, values['cluster-config-file'])] : []),
+    ...ports.replication.failoverChecks(),
+  ]);
 }
 
 function allows(client: Client, permission: 'no' | 'yes' | 'local'): boolean {
@@ -181,11 +190,7 @@ export const configCommand: CommandSpec = {
       complexity: 'O(1)',
       arity: -2,
       flags: ['admin', 'noscript', 'loading', 'stale'],
-      handler: (client, request) =>
-        replyWithChecks(client, request.texts(2), [
-          ...stateFileTrials(client.server),
-          ...client.server.ports.replication.failoverChecks(),
-        ]),
+      handler: checkFailover,
     },
     {
       name: 'resetstat',

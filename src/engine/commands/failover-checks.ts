@@ -7,7 +7,6 @@ import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import { writeMap } from '../../base/resp/reply-sink.js';
 import type { Client } from '../server/clients/client.js';
-import type { Server } from '../server/server.js';
 
 const DEFAULT_TIMEOUT_MS = 1000;
 const MAX_TIMEOUT_MS = 60_000;
@@ -57,14 +56,9 @@ export function replyWithChecks(client: Client, rest: readonly string[], trials:
   server.blocking.block(client, limitMs, respond, end);
 }
 
-/** The files that a data server must save before it votes or changes its role. */
-export function stateFileTrials({ platform, config }: Pick<Server, 'config' | 'platform'>): DryRun[] {
-  const { values } = config;
-  const names = [
-    ...(values['cluster-enabled'] ? [values['cluster-config-file']] : []),
-    ...(config.isDurable ? [values['durable-group-file']] : []),
-  ];
-  return names.map((name) => fileTrial(platform, platform.disk.absolutePath(textFromBytes(name))));
+/** Checks a file that a data server must save before it votes or changes its role. @param name the value of the file's directive */
+export function stateFileTrial(platform: Platform, name: string): DryRun {
+  return fileTrial(platform, platform.disk.absolutePath(textFromBytes(name)));
 }
 
 /** Writes a temporary file beside a state file and removes it. The state file stays as it is, because an operator may be editing it. */

@@ -49,6 +49,10 @@ export interface ReplicationPort {
   exemptOutputBytes(replica: Client): number;
   /** Whether expired keys that no client accesses must not be deleted yet. */
   keepsExpiredKeys(): boolean;
+  /** Whether CLIENT KILL TYPE leaves the target connected. */
+  sparesFromKill(sender: Client, target: Client): boolean;
+  /** The limit of CLIENT PAUSE; Infinity if there is none. */
+  maxPauseMs(): number;
   /** The further checks of CONFIG CKFAILOVER. */
   failoverChecks(): readonly DryRun[];
 }
@@ -91,6 +95,8 @@ export const ABSENT_PORTS: ServerPorts = {
     memory: () => NO_REPLICATION_MEMORY,
     exemptOutputBytes: () => 0,
     keepsExpiredKeys: () => false,
+    sparesFromKill: () => false,
+    maxPauseMs: () => Infinity,
     failoverChecks: () => [],
   },
   cluster: null,

@@ -1,19 +1,27 @@
 /**
- * Checks whether the other replicas of this replica's durable group would respond to it in an election. Replicas have no links to each
- * other before an election, so it sends a pre-vote request, which has no effect.
+ * The checks of CONFIG CKFAILOVER in a durable group: whether this server can save its group file, and whether the other replicas would
+ * respond to it in an election. Replicas have no links to each other before an election, so it sends a pre-vote request, which has no effect.
  */
 import { PASSED, type CheckResult, type DryRun } from '../../failover/failover-checks.js';
 import { addressesOf, localAddressesOf } from '../../failover/durable/addresses.js';
 import { hasOrHadId } from '../../failover/durable/voter-status.js';
 import { allMembers, type GroupMember, type GroupRecord } from '../../failover/durable/membership-record.js';
 import { NO_TERM } from '../../failover/durable/term.js';
+import { stateFileTrial } from '../../engine/commands/failover-checks.js';
 import type { Server } from '../../engine/server/server.js';
 import type { DurableGroup } from './durable-group.js';
+import type { GroupStatus } from './group-status.js';
 import { MemberLinks } from './member-links.js';
 
+export function groupChecks(server: Server, group: DurableGroup): DryRun[] {
+  if (!group.isEnabled) return [];
+  const fileCheck = stateFileTrial(server.platform, server.config.values['durable-group-file']);
+  return [fileCheck, ...peerChecks(server, group.status())];
+}
+
 /** Cluster nodes need no such checks, because their bus shows which of them reach each other. */
-export function peerChecks(server: Server, { isEnabled, record, memberId }: DurableGroup): DryRun[] {
-  if (!isEnabled || record === null || server.mode !== 'standalone' || server.role === 'master') return [];
+function peerChecks(server: Server, { record, memberId }: GroupStatus): DryRun[] {
+  if (record === null || server.mode !== 'standalone' || server.role === 'master') return [];
   return allMembers(record)
     .filter(({ id }) => id !== memberId && id !== record.master && !record.witnesses.includes(id))
     .map((member) => ({

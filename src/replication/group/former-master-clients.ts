@@ -32,6 +32,8 @@ export class FormerMasterClients {
   private lastId = 0;
   /** The client that has made this server a replica. It stays connected. */
   private demotingClientId = 0;
+  /** The clients up to this id connected before the promotion; null unless this server is a promoted master. */
+  private lastReaderId: number | null = null;
 
   /** A client that has only queried the role is disconnected at its first data command. */
   private readonly gate: Gate = {
@@ -52,7 +54,7 @@ export class FormerMasterClients {
    * proxies may miss that.
    */
   onFollowing(): void {
-    this.server.clients.isSpared = null;
+    this.lastReaderId = null;
     if (this.isDurable) this.server.gates.add(this.gate);
   }
 
@@ -64,16 +66,19 @@ export class FormerMasterClients {
     disconnectDataClients(this.server);
   }
 
+  onPromoted(): void {
+    const { gates, clients } = this.server;
+    gates.remove(this.gate);
+    this.lastReaderId = lastIdOf([...clients.all()]);
+  }
+
   /**
    * A sentinel disconnects the clients of a promoted replica, so that its readers look for another one. In a durable group that command
    * comes after the promotion, and must not hit the replicas and proxies that the first write is waiting for.
    */
-  onPromoted(): void {
-    const { gates, clients } = this.server;
-    gates.remove(this.gate);
-    const lastReaderId = lastIdOf([...clients.all()]);
-    clients.isSpared = (sender, { id, usesData }) =>
-      this.isDurable && isSentinel(sender) && (id > lastReaderId || !usesData);
+  sparesFromKill(sender: Client, { id, usesData }: Client): boolean {
+    const { lastReaderId } = this;
+    return lastReaderId !== null && this.isDurable && isSentinel(sender) && (id > lastReaderId || !usesData);
   }
 
   /**

@@ -61,9 +61,9 @@ export function killClients(client: Client, request: Request): void {
   // Sentinels disconnect all clients of a type so that they look up the master again. A proxy does that lookup for its clients.
   const isByType = args.every((word, at) => at < 2 || at % 2 === 1 || /^(?:type|skipme)$/i.test(word));
   let killed = 0;
-  const { clients } = client.server;
+  const { replication } = client.server.ports;
   for (const other of visibleClients(client, args)) {
-    if (!matches(other) || (isByType && clients.isSpared?.(client, other) === true)) continue;
+    if (!matches(other) || (isByType && replication.sparesFromKill(client, other))) continue;
     kill(client, other, isByType);
     killed++;
   }

@@ -89,7 +89,7 @@ export function pauseClients(client: Client, request: Request): void {
     return reply.error('ERR CLIENT PAUSE mode must be WRITE or ALL');
   const timeoutMs = timeoutMsArgument(client, timeout);
   if (Number.isNaN(timeoutMs)) return;
-  const maxMs = maxPauseMs(client);
+  const maxMs = server.ports.replication.maxPauseMs();
   if (timeoutMs > maxMs) {
     server.log.warning(
       `CLIENT PAUSE from ${addressOf(client.connection, 'remote')} will end after ${maxMs} ms, because the durable group needs this server.`,
@@ -97,14 +97,6 @@ export function pauseClients(client: Client, request: Request): void {
   }
   server.pause.begin('client', Math.min(timeoutMs, maxMs), writesOnly);
   reply.ok();
-}
-
-/** A self-managing group may depend on the paused server, so CLIENT PAUSE has a maximum duration there. */
-function maxPauseMs({ server }: Client): number {
-  const { values } = server.config;
-  const isManagedNode = server.mode === 'cluster' && server.ports.administration !== null;
-  const timeoutMs = values[isManagedNode ? 'cluster-node-timeout' : 'durable-election-timeout'];
-  return server.config.isDurable && timeoutMs > 0 ? 2 * timeoutMs : Infinity;
 }
 
 export function unpauseClients(client: Client): void {

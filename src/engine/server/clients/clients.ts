@@ -44,8 +44,6 @@ export class Clients {
   memoryBytes = 0;
   /** Whether a limit depends on the clients' memory, so that every change of that memory must be measured. */
   measuresMemory = false;
-  /** Names the clients that CLIENT KILL TYPE leaves connected. */
-  isSpared: ((sender: Client, target: Client) => boolean) | null = null;
   readonly admission: ConnectionAdmission;
   readonly applications: ApplicationTraffic;
   readonly sources: ClientSourceStatistics;
