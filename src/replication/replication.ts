@@ -275,7 +275,8 @@ export class Replication {
     // Inside a transaction the dataset has writes that are not in the stream yet.
     const lastWrite = this.server.propagation.isEmpty ? this.guard.dataset.writesEnd : null;
     if (lastWrite === null) return null;
-    const isConfirmed = this.group.isEstablished && quorumWait.reachedOffset > 0;
+    const isConfirmed =
+      this.group.status().leadership?.isEstablished === true && quorumWait.reachedOffset > 0;
     const written = Math.min(lastWrite.end - 1, history.offset);
     const end = 1 + (isConfirmed ? Math.min(written, quorumWait.reachedOffset) : written);
     const resumable = history.lineage.slice(0, Math.min(maxHistories, 1 + forksOf(history.identity).length));
@@ -505,7 +506,7 @@ export class Replication {
         isDurable: () => this.group.isEnabled,
         isPossible: () =>
           this.group.isEnabled
-            ? this.group.canSwitchOver
+            ? this.group.status().leadership?.canSwitchOver === true
             : this.isMaster && this.replicas.list.some(({ isOnline }) => isOnline),
         onEnd: () => this.turnEnd.signalProgress(),
       }),

@@ -70,14 +70,14 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
   if (isRefused) {
     test('its replica and its candidate are refused, and learn the way', () => {
       const group = new BareGroup();
-      const { promised } = group.stateOf('a')!;
+      const { promised } = group.stateOf('a')!.status();
       expect(String(group.call('a', 'REPLCONF', 'GROUP-MEMBER', answers.replica))).toMatch(
         /LOADING .*one release at a time/,
       );
       expect(String(group.call('a', 'REPLCONF', 'PREPARE', `99.${other.id}`))).toContain(
         'one release at a time',
       );
-      expect(group.stateOf('a')!.promised).toEqual(promised);
+      expect(group.stateOf('a')!.status().promised).toEqual(promised);
       expect(group.call('a', 'INFO', 'replication')).toContain('durable_old_releases:');
     });
 

@@ -46,7 +46,7 @@ export function runEmptyServers(plan: EmptyServersPlan): { rule: string; report:
     return lengths.slice(first);
   };
 
-  world.untilHolds(() => world.stateOf('a')?.survivesFailure === true, RECOVERY_MS);
+  world.untilHolds(() => world.stateOf('a')?.status().leadership?.survivesFailure === true, RECOVERY_MS);
   world.untilHolds(() => world.call('a', 'RPUSH', KEY, 'old', 'old') === 2);
   world.advance(2 * WINDOW_MS);
   if (delayMs !== null) world.kill('c');
@@ -75,7 +75,7 @@ export function runEmptyServers(plan: EmptyServersPlan): { rule: string; report:
   else world.call('c', 'FAILOVER', 'ACCEPT-LOSS');
   if (shape !== 'shard')
     for (const name of 'ab') world.call(name, 'REPLICAOF', world.address('c'), SERVER_PORT);
-  const hasRecovered = (): boolean => world.stateOf('c')?.survivesFailure === true;
+  const hasRecovered = (): boolean => world.stateOf('c')?.status().leadership?.survivesFailure === true;
   for (const endMs = world.nowMs + RECOVERY_MS; !hasRecovered(); world.advance(STEP_MS))
     if (world.nowMs > endMs) return violation('documented-recovery', 'the group has not recovered');
   if (world.call('c', 'LINDEX', KEY, 0) !== 'old')

@@ -17,7 +17,7 @@ export class BareGroup extends Voters {
   constructor(layout: Partial<Layout> = {}) {
     const usual = { seed: 1, shape: 'three', fsync: 'everysec', slowestSyncMs: 10, barred: null } as const;
     super({ ...usual, ...layout, directives: ['repl-diskless-sync-delay 0', ...(layout.directives ?? [])] });
-    this.untilHolds(() => this.stateOf('a')?.survivesFailure === true);
+    this.untilHolds(() => this.stateOf('a')?.status().leadership?.survivesFailure === true);
     this.write();
   }
 

@@ -158,7 +158,9 @@ export class ProxiedCluster {
     const { world } = this;
     return (
       world.isConverged() &&
-      this.masters.every((name) => world.cluster(name).replication.group.survivesFailure)
+      this.masters.every(
+        (name) => world.cluster(name).replication.group.status().leadership?.survivesFailure === true,
+      )
     );
   }
 

@@ -38,5 +38,5 @@ export class Counter {
 }
 
 export function termAt(world: ServedWorld, host: string): number {
-  return world.serverOf(host)!.replication.group.promised.number;
+  return world.serverOf(host)!.replication.group.status().promised.number;
 }

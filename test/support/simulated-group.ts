@@ -30,7 +30,7 @@ export class Group extends SimulatedSentinels {
   untilSafe(master: string, limitMs = 10_000): void {
     const { replication } = this.service(master);
     this.untilHolds(
-      () => replication.group.survivesFailure,
+      () => replication.group.status().leadership?.survivesFailure === true,
       limitMs,
       () => JSON.stringify(this.info(master)),
     );

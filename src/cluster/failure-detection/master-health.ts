@@ -26,7 +26,8 @@ export class MasterHealth {
 
   constructor(
     private readonly context: NodeContext,
-    private readonly group: DurableGroup,
+    /** Not its `GroupStatus`, because the checks run after each bus message. */
+    private readonly group: Pick<DurableGroup, 'masterLoss' | 'masterUnableForMs' | 'record'>,
     private readonly guard: Pick<DataLossGuard, 'isRefusing'>,
     private readonly persistence: Pick<Persistence, 'worksOnDisk'>,
     private readonly detector: Pick<FailureDetector, 'isFailureRetracted'>,

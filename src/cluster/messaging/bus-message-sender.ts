@@ -57,12 +57,7 @@ export interface MessengerDependencies {
   readonly lineage: DatasetLineage;
   readonly group: Pick<
     DurableGroup,
-    | 'requestsReplacement'
-    | 'isBlockedByDisk'
-    | 'isEnabled'
-    | 'isFsyncOverdue'
-    | 'isLeading'
-    | 'survivesFailure'
+    'requestsReplacement' | 'isBlockedByDisk' | 'isEnabled' | 'isFsyncOverdue' | 'isLeading' | 'status'
   >;
   readonly fsyncStall: FsyncStall;
   readonly persistence: Pick<Persistence, 'refusesWrites'>;
@@ -250,7 +245,7 @@ export class BusMessageSender {
     if (!group.isEnabled)
       return context.values['cluster-replace-unwritable-master'] && persistence.refusesWrites;
     // A master with an overdue fsync still accepts writes, but could not persist its vote when another shard needs it.
-    if (group.isFsyncOverdue && group.survivesFailure) return true;
+    if (group.isFsyncOverdue && group.status().leadership?.survivesFailure === true) return true;
     return group.requestsReplacement || group.isBlockedByDisk || persistence.refusesWrites;
   }
 

@@ -130,9 +130,9 @@ export class ShardRole {
     const leads = group.isLeading && !this.isReplacedBy(sender);
     const isMasterGone = sender.id === this.masterOfMasterId || myself.master?.hasNoAddress === true;
     const hasLeader = leads || (isLinked && !isMasterGone);
-    const awaitsWinner =
-      usesShardElections && !myself.isMaster && group.promisedOtherForMs < CANDIDATE_TIMEOUT_MS;
-    const isElecting = awaitsWinner || group.isCampaigning || group.isElected;
+    const { promisedOtherForMs, isCampaigning, isElected } = group.status();
+    const awaitsWinner = usesShardElections && !myself.isMaster && promisedOtherForMs < CANDIDATE_TIMEOUT_MS;
+    const isElecting = awaitsWinner || isCampaigning || isElected;
     if (sender === manualFailover.successor || !(hasLeader || isElecting)) this.follow(sender);
   }
 

@@ -63,11 +63,11 @@ export class SlotImports {
   /** Why these slots cannot be imported; null: they can. Completes the deletion of former keys. */
   refusalToBegin(sourceId: string, slots: SlotSet): string | null {
     const { server, context, replication, slotIndex } = this.dependencies;
-    const { group } = replication;
+    const { connectedMembers, acknowledgements } = replication.group.status();
     const { view } = context;
     const source = view.find(toNodeId(sourceId));
     if (!view.myself.isMaster) return 'ERR This node is not a master';
-    if (group.connectedMembers < group.acknowledgements)
+    if (connectedMembers < acknowledgements)
       return 'ERR Too few replicas of this durable shard are connected';
     if (source === undefined) return `ERR Unknown node ${sourceId}`;
     for (const slot of slots) {

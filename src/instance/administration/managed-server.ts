@@ -189,7 +189,8 @@ export class ManagedServer implements Administration {
     const { group } = this.replication;
     if (this.maySendSnapshot || this.server.steadyNowMs - this.memberSeenAtMs > MEMBER_TIMEOUT_MS)
       return false;
-    return group.isLeading && group.connectedMembers >= group.acknowledgements;
+    const { connectedMembers, acknowledgements } = group.status();
+    return group.isLeading && connectedMembers >= acknowledgements;
   }
 
   roleChanged(): void {

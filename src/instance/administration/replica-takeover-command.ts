@@ -34,7 +34,7 @@ export function takeOver(
   cluster: Cluster | null,
   takeover: Takeover,
 ): void {
-  const waitMs = CANDIDATE_TIMEOUT_MS - replication.group.promisedOtherForMs;
+  const waitMs = CANDIDATE_TIMEOUT_MS - replication.group.status().promisedOtherForMs;
   if (waitMs <= 0) return campaign(server, replication, cluster, takeover);
   // A timer may fire up to a millisecond early.
   server.platform.timers.after(waitMs + 1, () => {
@@ -50,8 +50,9 @@ function campaign(
   { term, isMasterAlive }: Takeover,
 ): void {
   const { group } = replication;
-  const isElecting = group.isCampaigning || group.promisedOtherForMs < CANDIDATE_TIMEOUT_MS;
-  if (server.role === 'master' || group.record?.term.number !== term || isElecting) return;
+  const { record, isCampaigning, promisedOtherForMs } = group.status();
+  const isElecting = isCampaigning || promisedOtherForMs < CANDIDATE_TIMEOUT_MS;
+  if (server.role === 'master' || record?.term.number !== term || isElecting) return;
   const pingSentMs = cluster?.view.myself.master?.pingSentMs || server.steadyNowMs;
   const silentMs =
     cluster === null || cluster.view.usesShardElections

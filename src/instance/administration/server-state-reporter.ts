@@ -125,7 +125,7 @@ export class ServerStateReporter {
     const ofMembers = [...replicas.all()]
       .filter(({ client }) => client.isHidden)
       .map(({ address, port }) => formatAddress({ host: address, port }));
-    return { promised_to: group.promised.owner, replicas_of_members: ofMembers.join() };
+    return { promised_to: group.status().promised.owner, replicas_of_members: ofMembers.join() };
   }
 
   /**

@@ -132,7 +132,7 @@ function handleOptions(replication: Replication, client: Client, request: Reques
       return;
     }
     if (option === 'handicap') {
-      reply.integer(replication.group.electionPenalty);
+      reply.integer(replication.group.status().electionPenalty);
       return;
     }
     if (option === 'prepare') {

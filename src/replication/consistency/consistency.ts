@@ -213,7 +213,7 @@ export class Consistency {
       (name) => !report.hasMajority || unanswered.includes(name),
     );
     const result = {
-      term: group.promised.number,
+      term: group.status().promised.number,
       offset: history.offset,
       atMs: Math.max(0, Math.floor(platform.clock.nowMs())),
       differing: [...new Set([...differing, ...unresolved])],

@@ -13,8 +13,8 @@
  * The methods (`onPromoted`, `onRecord`, `requestVote` and so on) turn what happens into events. GroupDriver passes each event to the state
  * machine together with a fresh snapshot of the server's facts (state-machine-inputs.ts), writes the resulting state to the group file, and
  * performs the actions. `reevaluate` sends an empty event when time has passed or the facts may have changed; the hooks that run on every
- * turn skip it in a settled group. The getters serve the write path (write-quorum-wait.ts), and other readers get a
- * GroupStatus. Without durable mode every master leads, and nothing is limited.
+ * turn skip it in a settled group. Readers get a GroupStatus. The getters serve code that runs for each write or bus
+ * message, such as write-quorum-wait.ts, because they allocate nothing. Without durable mode every master leads, and nothing is limited.
  */
 import { MAX_LEASE_MS } from '../../base/config/directives/replication.js';
 import type { VoterStatus } from '../../failover/durable/voter-status.js';
@@ -27,11 +27,11 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from '../../failover/durable/membership-record.js';
-import { storedTerm, type HistoryPosition } from '../../failover/durable/history-position.js';
+import { storedTerm } from '../../failover/durable/history-position.js';
 import type { QuorumRequirement } from '../../failover/durable/quorum.js';
 import type { CampaignCause } from '../../failover/durable/state-machine-types.js';
 import type { LoadedDataset, LogFacts, ServerFacts } from '../../failover/durable/server-facts.js';
-import type { MemberId, Term } from '../../failover/durable/term.js';
+import type { MemberId } from '../../failover/durable/term.js';
 import { REPLICA_SILENCE_MS } from '../../failover/durable/timeouts.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
 import type { ReplicaSession } from '../master/replica-session.js';
@@ -108,7 +108,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     context.server.config.follow(SETTINGS, () => this.onSettingChanged());
   }
 
-  get acknowledgements(): number {
+  private get acknowledgements(): number {
     return this.context.server.config.values['min-replicas-to-acknowledge'];
   }
 
@@ -127,30 +127,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.leader !== null || (!this.isEnabled && this.isMaster);
   }
 
-  /** This server leads, and the first record of its term is committed. */
-  get isEstablished(): boolean {
-    return this.machine.leader?.isEstablished === true;
-  }
-
-  /** This server has won an election, and waits for its promotion. */
-  get isElected(): boolean {
-    return this.machine.isElected;
-  }
-
-  get isCampaigning(): boolean {
-    return this.machine.isCampaigning;
-  }
-
   get isCampaigningMaster(): boolean {
     return this.machine.isCampaigning && this.isMaster;
   }
 
   get servesAlone(): boolean {
     return this.machine.isForced;
-  }
-
-  get electionPenalty(): number {
-    return this.context.server.config.values['durable-handicap'];
   }
 
   get requirements(): readonly QuorumRequirement[] {
@@ -204,8 +186,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return (this.machine.leader?.record.members.length ?? 0) > 1;
   }
 
-  /** A write of the AOF or of the group file hangs, or the group file cannot be written. */
-  get hasDiskProblem(): boolean {
+  private get hasDiskProblem(): boolean {
     return this.context.server.fsyncStall.isStalled || this.machine.member.saves.isFailing;
   }
 
@@ -248,29 +229,17 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     );
   }
 
-  /** This server leads, and the group goes on if any one of its servers fails now. */
-  get survivesFailure(): boolean {
-    return this.machine.leader?.survivesFailure(this.nowMs, this.facts) === true;
-  }
-
   get record(): GroupRecord | null {
     return this.machine.member.record;
   }
 
+  /** The sources of the facts need this getter, because {@link status} reads the facts and would recurse. */
   get memberId(): MemberId {
     return this.machine.member.id;
   }
 
-  get history(): HistoryPosition {
-    return this.machine.member.history(this.facts);
-  }
-
   get isDiscarded(): boolean {
     return this.machine.member.isDiscarded;
-  }
-
-  get promised(): Term {
-    return this.machine.member.promised;
   }
 
   /** This master does not lead yet, so its offset is no position in the group's stream. */
@@ -283,13 +252,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.member.hasDivergedAt(offset);
   }
 
-  /** This server leads, is not isolated, and has connected members to switch over to. */
-  get canSwitchOver(): boolean {
-    return this.machine.leader !== null && this.connectedMembers > 0 && !this.isIsolated;
-  }
-
-  /** The number of connected replicas that the record names, without those whose connections are silent. */
-  get connectedMembers(): number {
+  private get connectedMembers(): number {
     const { server, sessions } = this.context;
     const heardSinceMs = server.steadyClock.nowMs() - REPLICA_SILENCE_MS;
     const memberships = this.record === null ? [] : membershipsOf(this.record);
@@ -322,9 +285,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.reconnectingAddresses.addresses(this.nowMs);
   }
 
-  /** The time since this server gave its promise to another candidate. */
   get promisedOtherForMs(): number {
-    return this.nowMs - this.machine.timer.promisedAtMs;
+    return this.status().promisedOtherForMs;
   }
 
   /** For how long the configured master has said that it does not lead this server's group; 0 while it does. */
@@ -346,9 +308,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
       state: this.stateName,
       hasStarted: this.hasStarted,
       isBlockedByDisk: this.isBlockedByDisk,
-      hasBadDisk: this.hasDiskProblem || this.isDiskSlow,
+      hasDiskProblem: this.hasDiskProblem,
+      isDiskSlow: this.isDiskSlow,
+      connectedMembers: this.connectedMembers,
       lacksMasters: this.context.clusterNode()?.lacksMasters() === true,
       configuredPriority: this.configuredPriority,
+      electionPenalty: this.context.server.config.values['durable-handicap'],
     });
   }
 
@@ -367,9 +332,9 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     // The former process may have granted a read lease of the maximum length.
     if (found.saved !== null) this.leaseGrantedUntilMs = this.createdAtMs + MAX_LEASE_MS;
     this.driver.send({ kind: 'started', dataset, ...found });
-    const { record } = this;
-    if (record !== null && dataset !== null && this.history.term.number > 0 && this.machine.leader === null)
-      this.context.history.term ??= storedTerm({ group: record.group, term: this.history.term });
+    const { record, history, leadership } = this.status();
+    if (record !== null && dataset !== null && history.term.number > 0 && leadership === null)
+      this.context.history.term ??= storedTerm({ group: record.group, term: history.term });
     if (this.isEnabled && this.isMaster) this.context.onMaster();
   }
 

@@ -19,10 +19,10 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   const { record, orphanedHistory, leadership, wait } = status;
   const history = orphanedHistory ?? status.history;
   const witnesses = record?.witnesses.length ?? 0;
-  info.field('min_replicas_to_acknowledge', group.acknowledgements);
+  info.field('min_replicas_to_acknowledge', status.acknowledgements);
   info.field('durable_state', status.state);
   info.field('durable_group', record?.group ?? '');
-  info.field('durable_member', status.memberId ?? '');
+  info.field('durable_member', status.hasStarted ? status.memberId : '');
   info.field('durable_term', status.promised.number);
   info.field(
     'durable_history_term',
@@ -38,7 +38,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
     'durable_members',
     record?.members.filter(({ id }) => !record.witnesses.includes(id)).length ?? 0,
   );
-  if (record !== null && record.acknowledgements !== group.acknowledgements)
+  if (record !== null && record.acknowledgements !== status.acknowledgements)
     info.field('durable_recorded_acknowledgements', record.acknowledgements);
   info.field('durable_witnesses', witnesses);
   info.field('durable_copies', record === null ? 0 : inSyncServers(record, record).length);
@@ -51,7 +51,7 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
     record === null ? 0 : Math.max(1, maxOf(membershipsOf(record).map(votesNeeded)) - witnesses),
   );
   if (leadership !== null) {
-    info.field('durable_members_connected', group.connectedMembers);
+    info.field('durable_members_connected', status.connectedMembers);
     info.field('durable_replicas_needed', maxOf(group.requirements.map(({ needed }) => needed)));
     info.field('durable_replicas_without_mode', group.nonDurableReplicas);
     info.field('durable_isolated', group.isIsolated);
@@ -70,12 +70,12 @@ export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster
   if (isMaster && !group.isLeading) info.field('durable_replicas_waiting', group.waitingReplicas.join(','));
   if (!isMaster) info.field('durable_master_lost', group.masterLoss.loss ?? '');
   if (group.masterLoss.isMachineSilent) info.field('durable_master_machine_silent', true);
-  info.field('durable_disk_problem', group.hasDiskProblem);
+  info.field('durable_disk_problem', status.hasDiskProblem);
   info.field('durable_fsync_overdue', group.isFsyncOverdue);
   info.field('durable_disk_slow', group.isDiskSlow);
   if (isMaster) info.field('durable_survives_failure', leadership?.survivesFailure === true);
   info.field('durable_priority', group.configuredPriority);
-  info.field('durable_handicap', group.electionPenalty);
+  info.field('durable_handicap', status.electionPenalty);
   info.field('durable_wait', wait?.reason ?? '');
   info.field('durable_wait_voters', formatVoters(wait?.voters ?? []));
   info.field('durable_wait_needs_voters', wait?.needsVoters === true);

@@ -21,9 +21,22 @@ export type GroupState = 'leading' | 'standing' | 'not-leading' | 'apart' | 'fol
 
 export interface GroupStatus {
   readonly state: GroupState;
-  /** Null until the server has read its group file, which follows the dataset. */
-  readonly memberId: MemberId | null;
+  /** False until the server has read its group file, which follows the dataset. Until then `memberId` is provisional. */
+  readonly hasStarted: boolean;
+  readonly memberId: MemberId;
+  /** `min-replicas-to-acknowledge` */
+  readonly acknowledgements: number;
+  /** The number of connected replicas that the record names, without those whose connections are silent. */
+  readonly connectedMembers: number;
   readonly promised: Term;
+  /** The time since this server gave its promise to another candidate. */
+  readonly promisedOtherForMs: number;
+  readonly isCampaigning: boolean;
+  /** This server has won an election, and waits for its promotion. */
+  readonly isElected: boolean;
+  readonly electionPenalty: number;
+  /** A write of the AOF or of the group file hangs, or the group file cannot be written. */
+  readonly hasDiskProblem: boolean;
   readonly record: GroupRecord | null;
   readonly history: HistoryPosition;
   /** The position of a group's data that this server has loaded without its group file. */
@@ -61,6 +74,8 @@ export interface Leadership {
   readonly isEstablished: boolean;
   /** The group goes on if any one of its servers fails now. */
   readonly survivesFailure: boolean;
+  /** This server is not isolated, and has connected members to switch over to. */
+  readonly canSwitchOver: boolean;
 }
 
 /** What the status needs beyond the facts of the state machine. */
@@ -68,9 +83,12 @@ export interface LocalCondition {
   readonly state: GroupState;
   readonly hasStarted: boolean;
   readonly isBlockedByDisk: boolean;
-  readonly hasBadDisk: boolean;
+  readonly hasDiskProblem: boolean;
+  readonly isDiskSlow: boolean;
+  readonly connectedMembers: number;
   readonly lacksMasters: boolean;
   readonly configuredPriority: number;
+  readonly electionPenalty: number;
 }
 
 export function groupStatusOf(
@@ -84,8 +102,16 @@ export function groupStatusOf(
   const history = member.history(facts);
   return {
     state: local.state,
-    memberId: local.hasStarted ? id : null,
+    hasStarted: local.hasStarted,
+    memberId: id,
+    acknowledgements: facts.acknowledgements,
+    connectedMembers: local.connectedMembers,
     promised: member.promised,
+    promisedOtherForMs: nowMs - machine.timer.promisedAtMs,
+    isCampaigning: machine.isCampaigning,
+    isElected: machine.isElected,
+    electionPenalty: local.electionPenalty,
+    hasDiskProblem: local.hasDiskProblem,
     record,
     history,
     orphanedHistory: member.orphan?.history ?? null,
@@ -103,6 +129,7 @@ export function groupStatusOf(
       committed: leader.committed,
       isEstablished: leader.isEstablished,
       survivesFailure: leader.survivesFailure(nowMs, facts),
+      canSwitchOver: local.connectedMembers > 0 && !leader.isIsolated,
     },
     wait: waitOf(machine, nowMs, facts, local),
     refusal: machine.refusalText,
@@ -138,7 +165,7 @@ function waitOf(
     record: member.record,
     missingVoters,
     lacksMasters: facts.hasLostMaster && local.lacksMasters,
-    hasBadDisk: local.hasBadDisk,
+    hasBadDisk: local.hasDiskProblem || local.isDiskSlow,
     mayCampaign: local.configuredPriority !== 0 || (facts.isClusterNode && !facts.electsInShard),
   });
 }

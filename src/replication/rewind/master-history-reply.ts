@@ -10,16 +10,15 @@ export function offerHistory(
   { reply, server }: Client,
   memberId: string,
 ): void {
-  const { leadership: leader } = group.status();
-  if (!group.hasStarted) return reply.error(LOADING);
+  const { hasStarted, leadership: leader, connectedMembers } = group.status();
+  if (!hasStarted) return reply.error(LOADING);
   if (leader === null) return reply.simple(NOT_LEADING);
   const { record, committed, start } = leader;
   const ageMs = server.platform.clock.monotonicMs() - start.atMs;
   const isConfirmed = quorumWait.hasReached(start.offset + 1);
   // The rewinding server may have synced the writes that it drops, so this master's AOF gets the time for its next fsync first.
   const mayDropAll = isConfirmed && ((aof.syncedOffset ?? Infinity) >= start.offset || ageMs >= STALL_MS);
-  const expectsOthers =
-    isConfirmed || group.awaitsWitness || group.connectedMembers >= record.acknowledgements;
+  const expectsOthers = isConfirmed || group.awaitsWitness || connectedMembers >= record.acknowledgements;
   const offer = new RewindPoints({
     group: record.group,
     term: record.term,

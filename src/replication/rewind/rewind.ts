@@ -14,17 +14,11 @@ import { discardDataset, type SnapshotLoadContext } from '../replica/dataset-rep
 import type { HistoryQuery } from '../replica/handshake.js';
 import { StartupRewind } from './startup-rewind.js';
 import { describeTruncation, planRewind, type Truncation, type RewindPlan } from './rewind-plan.js';
-import type { MemberId, Term } from '../../failover/durable/term.js';
-import type { GroupRecord } from '../../failover/durable/membership-record.js';
-import type { HistoryPosition } from '../../failover/durable/history-position.js';
+import type { GroupStatus } from '../group/group-status.js';
 
 /** This server as a member of its durable group. */
 export interface RewindingMember {
-  readonly memberId: MemberId;
-  readonly record: GroupRecord | null;
-  readonly promised: Term;
-  readonly history: HistoryPosition;
-  readonly hasDiskProblem: boolean;
+  status(): GroupStatus;
   readonly hasSavedClaim: boolean;
   onReloaded(dataset: LoadedDataset | null, isIntact: boolean): void;
 }
@@ -115,7 +109,7 @@ export class Rewind {
   historyQuery(position: PositionMark | null): HistoryQuery | null {
     if (!this.isPossible) return null;
     return {
-      memberId: this.context.group().memberId,
+      memberId: this.context.group().status().memberId,
       postponesSync: (reply) => {
         const offer = RewindPoints.parse(reply);
         return offer !== null && (position === null || !offer.resumesFrom(position)) && this.begin(offer);
@@ -126,13 +120,13 @@ export class Rewind {
   /** A writable replica cannot rewind, because its AOF has writes that are in no history. */
   private get isPossible(): boolean {
     const { server, persistence } = this.context;
-    const group = this.context.group();
+    const { record, hasDiskProblem } = this.context.group().status();
     const isReadOnly = server.role === 'replica' && server.config.values['replica-read-only'];
-    return isReadOnly && group.record !== null && !group.hasDiskProblem && persistence.aof.hasDataset;
+    return isReadOnly && record !== null && !hasDiskProblem && persistence.aof.hasDataset;
   }
 
   private isRequiredBy(offer: RewindPoints): boolean {
-    const { record, promised, history } = this.context.group();
+    const { record, promised, history } = this.context.group().status();
     return this.isPossible && offer.isValidFor(record?.group, promised) && offer.supersedes(history.term);
   }
 

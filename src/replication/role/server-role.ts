@@ -136,11 +136,12 @@ export class ServerRole {
    */
   divergedPosition(): StreamPosition | null {
     const group = this.context.group();
-    if (!group.mayHaveDiverged || group.record === null) return null;
-    const { term, offset } = group.history;
-    if (term.number === 0) return null;
+    if (!group.mayHaveDiverged) return null;
+    const { record, history } = group.status();
+    const { term, offset } = history;
+    if (record === null || term.number === 0) return null;
     const replid = this.context.history.freshId();
-    return { replid, offset, streamDatabase: 0, term: storedTerm({ group: group.record.group, term }) };
+    return { replid, offset, streamDatabase: 0, term: storedTerm({ group: record.group, term }) };
   }
 
   /** The offset up to which this server has applied the stream; 0 for a replica without a dataset of its master. */
@@ -206,7 +207,7 @@ export class ServerRole {
    */
   adoptGroupPosition(): void {
     const { history, server, group } = this.context;
-    const { offset } = group().history;
+    const { offset } = group().status().history;
     const { replicaRole } = this;
     if (replicaRole?.currentResumePoint !== null || replicaRole.progress !== null || offset === 0) return;
     history.adopt(null, toOffset(offset));

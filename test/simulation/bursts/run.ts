@@ -90,7 +90,7 @@ export class BurstRun {
     const { group } = this;
     const isSafe = (): boolean => {
       this.apply('start-all');
-      return group.names.some((name) => group.stateOf(name)?.survivesFailure);
+      return group.names.some((name) => group.stateOf(name)?.status().leadership?.survivesFailure === true);
     };
     group.untilHolds(isSafe, SERVING_MS, () => `The group survives no failure. ${group.describe()}`);
   }

@@ -79,7 +79,7 @@ const missedSwitchover: Runner<{ readonly isBehind: boolean }> = ({ isBehind }) 
   group.send('a', ['FAILOVER', 'TO', group.address('c'), 6379], () => undefined);
   group.untilHolds(() => group.masters.join() === 'c');
   group.send('b', ['REPLICAOF', group.address('c'), 6379], () => undefined);
-  group.untilHolds(() => group.stateOf('c')?.survivesFailure === true);
+  group.untilHolds(() => group.stateOf('c')?.status().leadership?.survivesFailure === true);
   if (isBehind) group.cut('a', 'c');
   group.write();
   group.advance(100);

@@ -30,7 +30,8 @@ export function checkShardLeaders(scene: Scene): void {
   const checkedTerms = new Set<string>();
   scene.on('turn', (member, { cluster, replication: { group } }) => {
     if (cluster === null || !group.isEnabled || !group.hasStarted) return;
-    const { record, memberId, promised } = group;
+    // The checker avoids `status()`, because it runs in every turn.
+    const { record, id: memberId, promised } = group['machine'].member;
     if (compareTerms(promised, promises.get(memberId) ?? NO_TERM) > 0) promises.set(memberId, promised);
     if (record === null || !group.isLeading || checkedTerms.has(formatTerm(record.term))) return;
     checkedTerms.add(formatTerm(record.term));

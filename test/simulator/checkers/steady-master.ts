@@ -20,12 +20,11 @@ export function checkSteadyMaster(scene: Scene): void {
     if (!scene.isHealed || !group.isLeading || cluster?.view.myself.slots.size === 0) return;
     const id = group.record?.group;
     const masters = successions.get(id) ?? [];
-    if (masters.at(-1) === name || group.promised.number < (latestTerms.get(id) ?? 0)) return;
-    latestTerms.set(id, group.promised.number);
-    if (
-      group.status().wasPromotedOnRequest &&
-      masters.filter((each) => each === name).length > (cluster === null ? 0 : 1)
-    )
+    if (masters.at(-1) === name) return;
+    const { promised, wasPromotedOnRequest } = group.status();
+    if (promised.number < (latestTerms.get(id) ?? 0)) return;
+    latestTerms.set(id, promised.number);
+    if (wasPromotedOnRequest && masters.filter((each) => each === name).length > (cluster === null ? 0 : 1))
       scene.violate('steady-master', `the role has gone from ${masters.join(' to ')} and back to ${name}`);
     successions.set(id, [...masters, name]);
   });

@@ -12,7 +12,8 @@ export function checkStoppingCandidate(scene: Scene): void {
     dataService?.server.shutdown.addParticipant({
       report: () => {
         const { asReplica, group } = dataService.replication;
-        if (asReplica !== null && !group.isCampaigning && !group.isElected) stopping.add(dataService);
+        const { isCampaigning, isElected } = group.status();
+        if (asReplica !== null && !isCampaigning && !isElected) stopping.add(dataService);
       },
     }),
   );

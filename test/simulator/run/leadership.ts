@@ -11,7 +11,9 @@ import type { Scene } from './scene.js';
 /** Whether the server is a master that can acknowledge writes: in a durable group, one with enough replicas. */
 export function isLeading(service: DataService): boolean {
   const { group } = service.replication;
-  return isMaster(service) && (!group.isEnabled || group.connectedMembers >= group.acknowledgements);
+  if (!isMaster(service) || !group.isEnabled) return isMaster(service);
+  const { connectedMembers, acknowledgements } = group.status();
+  return connectedMembers >= acknowledgements;
 }
 
 /** Whether the server is the master of its group, as far as it knows. Its replicas may be connecting. */

@@ -33,7 +33,9 @@ function untilReplaced(limitMs = 5000): string {
 /** Waits until all nodes of each shard are members of its group. */
 function untilAllCount(): void {
   cluster.untilHolds(() =>
-    ['m1', 'm2', 'm3'].every((name) => cluster.cluster(name).replication.group.survivesFailure),
+    ['m1', 'm2', 'm3'].every(
+      (name) => cluster.cluster(name).replication.group.status().leadership?.survivesFailure === true,
+    ),
   );
 }
 
@@ -83,7 +85,7 @@ describe('a master that the other masters reach', () => {
     cluster.virtualWorld.network.partition(['m1'], ['r1-1']);
     cluster.untilHolds(() => reasonOf('r1-1')?.includes('too few other members') === true, 10_000);
     expect(cluster.call('m1', 'SET', KEY, 'value')).toBe('OK');
-    expect(cluster.cluster('m1').replication.group.promised.number).toBe(1);
+    expect(cluster.cluster('m1').replication.group.status().promised.number).toBe(1);
   });
 });
 

@@ -53,7 +53,7 @@ function leaderOf({ world, servers }: Setting): string | undefined {
 function write(setting: Setting): string[] {
   const { world, servers } = setting;
   const { group } = world.service(servers[0]).replication;
-  world.untilHolds(() => group.survivesFailure || servers.length === 1);
+  world.untilHolds(() => group.status().leadership?.survivesFailure === true || servers.length === 1);
   const acknowledged: string[] = [];
   const next = (count: number): void => {
     const key = `{a}${count}`;
@@ -107,7 +107,9 @@ describe('docs/sentinel.md', () => {
     world.call('new', 'CLUSTER', 'MEET', world.address('m1'), PORT);
     const masterId = String(world.call('m1', 'CLUSTER', 'MYID'));
     world.untilHolds(() => world.call('new', 'CLUSTER', 'REPLICATE', masterId) === 'OK');
-    world.untilHolds(() => world.service('m1').replication.group.survivesFailure);
+    world.untilHolds(
+      () => world.service('m1').replication.group.status().leadership?.survivesFailure === true,
+    );
     world.kill('m1');
     world.advance(100);
     // This cluster has no other master that could vote.

@@ -135,7 +135,11 @@ class Run {
     world.advance(200);
     world.untilHolds(() => {
       const { master } = this;
-      if (master === '' || !world.service(master).replication.group.survivesFailure) return false;
+      if (
+        master === '' ||
+        world.service(master).replication.group.status().leadership?.survivesFailure !== true
+      )
+        return false;
       const { offset } = world.service(master).replication.history;
       return SERVERS.every((name) => world.service(name).replication.history.offset === offset);
     }, 60_000);

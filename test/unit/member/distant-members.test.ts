@@ -11,7 +11,9 @@ test.each([300, 700])(
     const leaders = () =>
       ['b', 'c'].flatMap((host) => {
         const { group } = world.serverOf(host)!.replication;
-        return group.isLeading && group.status().isInSync ? [`${host} in term ${group.promised.number}`] : [];
+        return group.isLeading && group.status().isInSync
+          ? [`${host} in term ${group.status().promised.number}`]
+          : [];
       });
     expect(call(world, 'b', 'INCR', 'n')).toBe(1);
     world.losePower('a');

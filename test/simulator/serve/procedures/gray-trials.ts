@@ -105,7 +105,7 @@ class Trial {
     steps.world.advance(2 * HEARTBEAT_MS);
     const leadsAfter = (term: number): boolean => {
       const group = steps.world.serverOf(master)?.replication.group;
-      return group?.isLeading === true && group.promised.number > term;
+      return group?.isLeading === true && group.status().promised.number > term;
     };
     const firstTerm = this.termLedBy(master);
     const repair = impairLink(steps.world, master, name);

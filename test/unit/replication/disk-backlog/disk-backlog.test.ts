@@ -185,7 +185,7 @@ it('a member resumes at a master that was a replica, after rewrites and several 
   expect(Math.min(...keptBytes())).toBeGreaterThan(2 * PAGE.length);
 
   group.each('c', 'start');
-  group.untilHolds(() => group.stateOf('b')?.survivesFailure === true);
+  group.untilHolds(() => group.stateOf('b')?.status().leadership?.survivesFailure === true);
   group.advance(7000);
   const servers = [...'abc'].map((name) => group.service(name).server);
   expect(servers.map(({ statistics }) => statistics.syncFull)).toEqual([0, 0, 0]);

@@ -59,7 +59,7 @@ describe('if only a replica with priority 0 has the last write', () => {
       const value = 'x'.repeat(1_000_000);
       const group = groupWithoutMaster(lines, value);
       const { replication, server } = group.service('c');
-      const historyBefore = replication.group.history;
+      const historyBefore = replication.group.status().history;
       group.call('b', 'CONFIG', 'SET', 'rdb-key-save-delay', 500_000);
       group.untilHolds(() => replication.asReplica?.link.stateName === 'sync');
       group.advance(100);
@@ -67,7 +67,7 @@ describe('if only a replica with priority 0 has the last write', () => {
       group.advance(15_000);
       expect(replication.asReplica?.link.isCatchingUp).toBe(false);
       expect(server.keyspace.databases[0].exists('first')).toBe(true);
-      expect(replication.group.history).toEqual(historyBefore);
+      expect(replication.group.status().history).toEqual(historyBefore);
       group.resume('b');
       group.untilWrites('c');
       expect(group.call('c', 'MGET', 'first', 'last')).toEqual(['everywhere', value]);
@@ -95,7 +95,7 @@ describe('if only a replica with priority 0 has the last write', () => {
     for (const name of ['b', 'c']) group.kill(name);
     group.restart('b');
     group.advance(200);
-    const { term, offset } = group.service('b').replication.group.history;
+    const { term, offset } = group.service('b').replication.group.status().history;
     expect(group.service('b').replication.streamPosition).toBeNull();
     const place = `${storedTerm({ term, group: group.service('b').replication.group.record!.group })} ${offset}`;
     expect(group.call('b', 'REPLCONF', 'CATCH-UP', place)).toBe('OK');
@@ -166,6 +166,6 @@ describe('writes of a master that has never led', () => {
     group.untilHolds(() => !group.member('a').isRunning);
     group.restart('a');
     group.advance(1000);
-    expect(group.service('a').replication.group.history.offset).toBeLessThanOrEqual(offsetBefore);
+    expect(group.service('a').replication.group.status().history.offset).toBeLessThanOrEqual(offsetBefore);
   });
 });

@@ -157,7 +157,7 @@ describe('A durable group', () => {
   it('keeps its master when a replica has promised somebody else to ignore it, and connects again and again', () => {
     const group = new Group(['a', 'b', 'c']);
     const replica = group.service('c').replication.group;
-    const term = termAfter(replica.memberId, [replica.promised]);
+    const term = termAfter(replica.memberId, [replica.status().promised]);
     replica.requestVote({ term, leading: null, port: null }, '', () => undefined);
     group.untilHolds(() => group.info('a').durable_term !== '1');
     group.untilUp('c');

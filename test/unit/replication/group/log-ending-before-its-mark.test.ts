@@ -28,13 +28,13 @@ test.each([
     return group.service(host);
   };
   const { replication, persistence, server } = restart();
-  const { history } = replication.group;
+  const { history } = replication.group.status();
   expect([replication.streamPosition, history.term.number > 0]).toEqual([null, true]);
   persistence.aof.rewrites.request();
   group.advance(1000);
   expect(server.persistenceStatus).toMatchObject({ aofRewrites: 1, aofRewriteInProgress: false });
   group.each(host, 'kill');
-  expect(restart().replication.group.history).toEqual(history);
+  expect(restart().replication.group.status().history).toEqual(history);
 
   group.each(`${other}c`, 'start');
   group.write();

@@ -7,10 +7,10 @@ const LAYOUT = { timeoutMs: 3000, slowestSyncMs: 2 };
 const ELECTION_MS = 90;
 
 function expectQuickSuccessor(group: BareGroup): void {
-  const term = group.stateOf('a')!.promised.number;
+  const term = group.stateOf('a')!.status().promised.number;
   group.each('a', 'kill');
   group.advance(ELECTION_MS);
-  expect(group.masters.map((name) => group.stateOf(name)!.promised.number)).toEqual([term + 1]);
+  expect(group.masters.map((name) => group.stateOf(name)!.status().promised.number)).toEqual([term + 1]);
   expect(group.write()).toBeLessThan(ELECTION_MS);
 }
 
@@ -21,11 +21,11 @@ describe.each(['three', 'five', 'witness', 'unlisted'] as const)('in a group of 
 
   it('a master stays whose port refuses only one replica', () => {
     const group = new BareGroup({ shape, ...LAYOUT });
-    const { promised } = group.stateOf('a')!;
+    const { promised } = group.stateOf('a')!.status();
     group.virtualWorld.network.reject(['b'], ['a']);
     group.advance(2 * LAYOUT.timeoutMs);
     group.write();
-    expect([group.masters, group.stateOf('b')!.promised]).toEqual([['a'], promised]);
+    expect([group.masters, group.stateOf('b')!.status().promised]).toEqual([['a'], promised]);
   });
 });
 

@@ -103,13 +103,13 @@ describe('after a restart', () => {
     for (const name of ['a', 'c']) group.kill(name);
     group.advance(10);
     const { replication } = group.service('b');
-    const { history } = replication.group;
+    const { history } = replication.group.status();
     replication.promote();
     group.processOf('b').signal('SIGTERM');
     group.until(() => !group.member('b').isRunning);
     restartAlone(group, 'b');
     const restarted = group.service('b').replication.group;
-    expect([restarted.history, restarted.status().isRecovering]).toEqual([history, false]);
+    expect([restarted.status().history, restarted.status().isRecovering]).toEqual([history, false]);
   });
 
   it('a new member knows the term of its first snapshot', () => {
@@ -124,8 +124,8 @@ describe('after a restart', () => {
     disk.replaceFileSync(`${folder}/${log}`, Buffer.alloc(0), 0o600);
     group.kill('d');
     restartAlone(group, 'd');
-    expect(group.service('d').replication.group.history.term).toEqual(
-      group.service('a').replication.group.history.term,
+    expect(group.service('d').replication.group.status().history.term).toEqual(
+      group.service('a').replication.group.status().history.term,
     );
   });
 

@@ -71,7 +71,10 @@ describe('after all servers have stopped', () => {
       group.advance(afterMs);
       group.restart('c');
       group.untilHolds(() => leaders(group).join() === 'a', 100);
-      group.untilHolds(() => group.service('a').replication.group.survivesFailure, 200);
+      group.untilHolds(
+        () => group.service('a').replication.group.status().leadership?.survivesFailure === true,
+        200,
+      );
       expect(group.call('a', 'GET', 'key')).toBe('acknowledged');
     },
   );
@@ -397,7 +400,7 @@ describe('a member that was away during a hand-over', () => {
     group.processOf('a').signal('SIGTERM');
     group.untilHolds(() => !group.member('a').isRunning, 5000);
     group[comeBack]('c');
-    group.untilHolds(() => group.service('b').replication.group.connectedMembers === 1, 5000);
+    group.untilHolds(() => group.service('b').replication.group.status().connectedMembers === 1, 5000);
     group.untilWrites('b');
     expect(group.call('c', 'GET', 'key')).toBe('acknowledged');
   });
