@@ -1,11 +1,6 @@
 /** Writes listpacks. Canonical integers are stored in their smallest form, other elements as strings. */
 
-import {
-  backLengthSize,
-  LISTPACK_OVERHEAD_BYTES,
-  mayBeWideInteger,
-  type BackLengthForm,
-} from './listpack-size.js';
+import { backLengthSize, mayBeWideInteger, type BackLengthForm } from './listpack-size.js';
 import { allocateBytes, copyBytes, viewOf } from '../../base/resp/buffer-operations.js';
 import { integerIn, MAX_FORMATTED_DOUBLE_LENGTH, writeDouble } from '../../base/resp/in-buffer-numbers.js';
 import { parseInt64, parseSafeInteger } from '../../base/resp/numbers.js';
@@ -29,10 +24,6 @@ export class ListpackBuilder {
   private count = 0;
 
   constructor(private readonly form: BackLengthForm = 'long') {}
-
-  get sizeBytes(): number {
-    return this.used + LISTPACK_OVERHEAD_BYTES - HEADER_BYTES;
-  }
 
   get elementCount(): number {
     return this.count;

@@ -9,7 +9,6 @@ export interface FunctionLibraries {
   restore(sources: readonly string[], policy: RestorePolicy): string | null;
   /** The error that replacing the current libraries with these would give, or null. Changes nothing. */
   check(sources: readonly string[]): string | null;
-  clear(): void;
 }
 
 /** The format of FUNCTION DUMP. Persistence sets it, because it knows the format. */

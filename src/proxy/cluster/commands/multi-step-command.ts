@@ -13,8 +13,6 @@ import type { ClientIdMapping } from '../client-id-mapping.js';
 /** The components of a client that its commands work on. */
 export interface RoutingContext {
   readonly context: ProxyContext;
-  /** The client's address. */
-  readonly name: string;
   readonly map: ShardMap;
   readonly ids: ClientIdMapping;
   /** The id that the client sees as its own. */

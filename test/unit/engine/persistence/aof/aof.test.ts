@@ -12,7 +12,6 @@ const NO_FUNCTIONS: FunctionLibraries = {
   sources: () => [],
   restore: () => null,
   check: () => null,
-  clear: () => undefined,
 };
 
 let world: VirtualWorld;
