@@ -13,8 +13,8 @@
  * The methods (`onPromoted`, `onRecord`, `requestVote` and so on) turn what happens into events. GroupDriver passes each event to the state
  * machine together with a fresh snapshot of the server's facts (state-machine-inputs.ts), writes the resulting state to the group file, and
  * performs the actions. `reevaluate` sends an empty event when time has passed or the facts may have changed; the hooks that run on every
- * turn skip it in a settled group. Readers get a GroupStatus. The getters serve code that runs for each write or bus
- * message, such as write-quorum-wait.ts, because they allocate nothing. Without durable mode every master leads, and nothing is limited.
+ * turn skip it in a settled group. Readers get a GroupStatus. Code that runs for each write or bus message uses the getters
+ * instead, because a status takes microseconds to build. Without durable mode every master leads, and nothing is limited.
  */
 import { MAX_LEASE_MS } from '../../base/config/directives/replication.js';
 import type { VoterStatus } from '../../failover/durable/voter-status.js';
