@@ -22,7 +22,7 @@ import {
 import { DiskBacklog } from './disk-backlog/disk-backlog.js';
 import { DurableGroup } from './group/durable-group.js';
 import { SentinelAnnouncements, announceChange } from './switchover/sentinel-announcements.js';
-import { peerChecks } from './group/peer-reachability-checks.js';
+import { groupChecks } from './group/failover-checks.js';
 import { saveRole } from './group/save-role.js';
 import { GroupSwitchover } from './switchover/group-switchover.js';
 import { shutdownSwitchover, type SwitchoverStrategy } from './switchover/shutdown-switchover.js';
@@ -275,7 +275,8 @@ export class Replication {
     // Inside a transaction the dataset has writes that are not in the stream yet.
     const lastWrite = this.server.propagation.isEmpty ? this.guard.dataset.writesEnd : null;
     if (lastWrite === null) return null;
-    const isConfirmed = this.group.isEstablished && quorumWait.reachedOffset > 0;
+    const isConfirmed =
+      this.group.status().leadership?.isEstablished === true && quorumWait.reachedOffset > 0;
     const written = Math.min(lastWrite.end - 1, history.offset);
     const end = 1 + (isConfirmed ? Math.min(written, quorumWait.reachedOffset) : written);
     const resumable = history.lineage.slice(0, Math.min(maxHistories, 1 + forksOf(history.identity).length));
@@ -336,6 +337,14 @@ export class Replication {
     const { term, stream } = this.history;
     const offset = Math.min(this.quorumWait.reachedOffset, stream.lastWriteOffset);
     return this.group.stateName !== 'leading' || term === undefined || offset === 0 ? null : { term, offset };
+  }
+
+  /** A self-managing group may depend on the paused server, so CLIENT PAUSE has a maximum duration there. */
+  private get maxPauseMs(): number {
+    const { config, mode, ports } = this.server;
+    const isManagedNode = mode === 'cluster' && ports.administration !== null;
+    const timeoutMs = config.values[isManagedNode ? 'cluster-node-timeout' : 'durable-election-timeout'];
+    return this.group.isEnabled && timeoutMs > 0 ? 2 * timeoutMs : Infinity;
   }
 
   private createGroup({ aof }: Persistence): DurableGroup {
@@ -461,7 +470,9 @@ export class Replication {
         replicationMemory(history, translated.history, replicas, diskBacklog.recorder.unrecordedBytes),
       exemptOutputBytes: (replica) => this.backpressure.exemptBytesOf(replica),
       keepsExpiredKeys: () => this.serverRole.keepsExpiredKeys,
-      failoverChecks: () => peerChecks(server, this.group),
+      sparesFromKill: (sender, target) => this.serverRole.formerClients.sparesFromKill(sender, target),
+      maxPauseMs: () => this.maxPauseMs,
+      failoverChecks: () => groupChecks(server, this.group),
     });
     persistence.portTable.install('replication', {
       position: () => this.streamPosition,
@@ -495,7 +506,7 @@ export class Replication {
         isDurable: () => this.group.isEnabled,
         isPossible: () =>
           this.group.isEnabled
-            ? this.group.canSwitchOver
+            ? this.group.status().leadership?.canSwitchOver === true
             : this.isMaster && this.replicas.list.some(({ isOnline }) => isOnline),
         onEnd: () => this.turnEnd.signalProgress(),
       }),
