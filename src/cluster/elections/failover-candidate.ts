@@ -244,8 +244,9 @@ export class FailoverCandidate {
       this.publishBlocker(master, { cause: 'own-candidacy', why: 'master-responds' });
       return heldUntilMs;
     }
-    if (!isManual && group.promisedOtherForMs < RIVAL_GRACE_MS) {
-      const retryAtMs = context.nowMs + Math.ceil(RIVAL_GRACE_MS - group.promisedOtherForMs);
+    const { promisedOtherForMs } = group.status();
+    if (!isManual && promisedOtherForMs < RIVAL_GRACE_MS) {
+      const retryAtMs = context.nowMs + Math.ceil(RIVAL_GRACE_MS - promisedOtherForMs);
       election.candidacy.deferUntil(retryAtMs);
       return retryAtMs;
     }

@@ -285,10 +285,6 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.reconnectingAddresses.addresses(this.nowMs);
   }
 
-  get promisedOtherForMs(): number {
-    return this.status().promisedOtherForMs;
-  }
-
   /** For how long the configured master has said that it does not lead this server's group; 0 while it does. */
   get masterUnableForMs(): number {
     const sinceMs = this.machine.follower.masterUnableSinceMs;
