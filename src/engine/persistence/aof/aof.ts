@@ -63,6 +63,8 @@ export class Aof implements RewrittenAof {
   private flushDelayMs = 0;
   /** Whether a write has stopped half-way, so that only the next base will have its effect. */
   private lacksChanges = false;
+  /** Whether another process has truncated the AOF, so that only the next base will have the dataset. */
+  private isTruncated = false;
   private readonly gates: AofGates;
 
   constructor(
@@ -96,7 +98,10 @@ export class Aof implements RewrittenAof {
       server,
       this.directory,
       () => ports.replication.lastAcknowledgedWrite(),
-      () => this.rewrites.schedule(),
+      () => {
+        this.isTruncated = true;
+        this.rewrites.schedule();
+      },
     );
     this.durableListeners.push(() => this.updateWatermark());
     if (config.values.appendonly) server.persistenceStatus.aofEnabled = true;
@@ -364,6 +369,7 @@ export class Aof implements RewrittenAof {
       if (mode === 'begin' && this.isStarting && this.log?.hasFailedToSync === false) this.complete();
       this.baseBytes = this.sizeBytes;
       this.lacksChanges &&= this.server.persistenceStatus.aofRewriteScheduled;
+      this.isTruncated &&= this.server.persistenceStatus.aofRewriteScheduled;
     }
     if (this.isStarting) {
       // A restart would not load this AOF. The next attempt begins another one.
@@ -570,7 +576,10 @@ export class Aof implements RewrittenAof {
     server.log.notice('Calling fsync() on the AOF file.');
     log.flushAndSync((error) => {
       if (error !== null) server.log.warning(`Fail to fsync the AOF file: ${systemErrorText(error)}.`);
-      done(true);
+      if (force || !this.isTruncated) return done(true);
+      server.log.warning("The truncated AOF is not rewritten yet, can't exit.");
+      this.rewrites.schedule();
+      done(false);
     });
   }
 }

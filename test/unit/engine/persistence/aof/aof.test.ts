@@ -57,6 +57,27 @@ it('a signal between the load and the opening of the log makes the writes of a k
   expect([hasExited, restart(stopped).call('GET', 'a')]).toEqual([true, '1']);
 });
 
+it('a server does not exit before it has rewritten a log that another process has truncated', () => {
+  const running = start();
+  const { shutdown } = running.test.server;
+  let hasExited = false;
+  shutdown.exit = () => (hasExited = true);
+  const stop = () => {
+    shutdown.schedule({ save: 'default', now: false, force: false });
+    world.runUntil(() => hasExited || !shutdown.isInProgress, 1000);
+  };
+  running.call('SET', 'a', '1');
+  running.call('WAITAOF', 1, 0, 0);
+  world.advance(200);
+  running.disk.put(`${LOG_DIRECTORY}/appendonly.aof.1.incr.aof`, '');
+  running.call('SET', 'b', '2');
+  stop();
+  expect(hasExited).toBe(false);
+  world.advance(1000);
+  stop();
+  expect([hasExited, restart(running).call('MGET', 'a', 'b')]).toEqual([true, ['1', '2']]);
+});
+
 it('the reply to appendfsync always waits until the earlier writes are durable', () => {
   const server = start({ appendfsync: 'no' });
   server.call('SET', 'a', '1');
