@@ -7,6 +7,7 @@
  */
 import type { VirtualHost } from '../../src/base/platform/virtual/index.js';
 import { BytesMap, BytesSet } from '../../src/base/resp/bytes-map.js';
+import { Deque } from '../../src/data/keyspace/store/deque.js';
 import { privateEntries } from '../support/private-fields.js';
 
 /** By `Class.property`, summed over all instances; by path for directories. */
@@ -40,6 +41,8 @@ export function measureCollections(roots: readonly object[], sizes: Sizes = new 
 
 function itemsOf(value: object): unknown[][] | null {
   if (value instanceof Map || value instanceof BytesMap) return [...(value as Iterable<unknown[]>)];
+  // Its entries count, and not its ring, whose few spare slots appear at the first use.
+  if (value instanceof Deque) return value.toArray().map((item) => [item]);
   const isList = Array.isArray(value) || value instanceof Set || value instanceof BytesSet;
   return isList ? Array.from(value as Iterable<unknown>, (item) => [item]) : null;
 }
