@@ -36,6 +36,14 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
     expect(coverage.get('writes lost: asynchronous replication')).toBeGreaterThan(0);
     expect(coverage.get('partial resyncs refused')).toBeGreaterThan(0);
   },
+  'the master dies during a coordinated switchover': (coverage, trace) => {
+    expect(trace).toMatch(/sentinel-1 .*-failover-abort.*the master is down/);
+    expect(coverage.get('promotions')).toBe(1);
+  },
+  'the master gives up a coordinated switchover, and dies later': (coverage, trace) => {
+    expect(trace).toMatch(/sentinel-1 .*-failover-abort.*the master has given up FAILOVER/);
+    expect(coverage.get('promotions')).toBe(1);
+  },
   'a hello message brings the greatest epoch': (coverage, trace) => {
     expect(trace.match(/\+new-epoch 9223372036854775807/g)).toHaveLength(3);
     expect(coverage.get('promotions')).toBeUndefined();

@@ -3,7 +3,8 @@
  *
  * After voting for another candidate, or after a failed attempt, a sentinel waits for twice the failover timeout, as Redis Sentinel does,
  * so that candidates do not interrupt each other. If all peers use the extended protocol (`Elector.protocol`), the backoff ends as soon as
- * the leader is seen dead or reports that it gave up.
+ * the leader is seen dead or reports that it gave up. The leader of a failed coordinated switchover never backs off, because its stock
+ * voters do, and no sentinel would replace a master that dies meanwhile.
  *
  * The backoff also keeps two sentinels from leading concurrently: they could promote different replicas, and the writes to one of them
  * would be lost. In a durable group (`ElectionFacts.isDurable`) the servers prevent this themselves, because a server becomes master only

@@ -208,7 +208,7 @@ export class Election {
         this.#commitment.end();
         this.#failures++;
         actions.push({ do: 'stand-down', epoch: phase.epoch });
-        if (mayRetrySoon(facts)) {
+        if (mayRetrySoon(facts) || phase.mode === 'coordinated') {
           if (input.noGoodReplica || facts.isDurable) this.#awaitReplica(nowMs, facts);
           this.#retryAfterFailure(retrySpreadMs(this.#failures), phase.epoch, nowMs, facts);
         }

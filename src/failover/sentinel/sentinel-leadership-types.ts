@@ -40,13 +40,15 @@ export interface LeadershipFacts {
   readonly limits: EligibilityLimits;
   readonly failoverTimeoutMs: number;
   readonly reconfigurationTimeoutMs: number;
-  /** The sentinels agree that the master of a durable group has failed, so a switchover is impossible. */
+  /** The sentinels agree that the master has failed, so a switchover is impossible. */
   readonly isMasterLost: boolean;
   /** The master of a durable group accepts no connections, so a switchover command has no effect. */
   readonly isMasterClosed: boolean;
   /** This sentinel suspects the master, or the master's port refuses connections. */
   readonly isMasterDown: boolean;
   readonly masterSilentMs: number;
+  /** When the master's last INFO was requested, if it shows a master that runs no FAILOVER; otherwise -Infinity. */
+  readonly masterServingAtMs: number;
   readonly downAfterMs: number;
   /** The replica that is the master already; null if there is none. */
   readonly successor: string | null;

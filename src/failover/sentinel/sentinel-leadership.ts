@@ -12,7 +12,8 @@
  *
  * A switchover loses no write: the master runs FAILOVER. If it rejects that, it is fenced by REPLICAOF, which sentinels may always send,
  * and the replica is promoted when it has the master's last byte. A planned switchover becomes a promotion only if the master is down,
- * because a slow master goes on to acknowledge writes that the promoted replica never gets.
+ * because a slow master goes on to acknowledge writes that the promoted replica never gets. A switchover ends as soon as the master has
+ * given up FAILOVER or is ODOWN, because the voters start no failover while it lasts.
  *
  * Pure: facts and the time go in, actions come out.
  */
@@ -46,6 +47,8 @@ const DURABLE_PROMOTION_TIMEOUT_MS = 5000;
 
 const NOT_CAUGHT_UP = 'the replica has not caught up with the master in time';
 const NOT_HANDED_OVER = 'the master has not completed FAILOVER in time; see its log';
+const GIVEN_UP = 'the master has given up FAILOVER; see its log';
+const MASTER_LOST: AbortReason = { cause: 'promotion-failed', why: 'down', text: 'the master is down' };
 const NOT_DOWN = 'the master does not answer, but does not count as down yet';
 
 interface RefusedChoice {
@@ -123,7 +126,7 @@ export class SentinelLeadership {
   }
 
   /** The master has been sent FAILOVER, which has not ended yet. */
-  get #isMasterPaused(): boolean {
+  get isMasterPaused(): boolean {
     return this.#method === 'switchover' && this.#stage.name === 'awaiting-promotion';
   }
 
@@ -272,7 +275,7 @@ export class SentinelLeadership {
     const stage = this.#stage;
     if (this.#awaitsMaster && facts.masterSilentMs >= silenceLimitMs(facts)) {
       if (facts.limits.membersOnly || (this.#isPlanned && facts.isMasterDown)) {
-        if (this.#isMasterPaused) actions.push({ do: 'cancel-switchover' });
+        if (this.isMasterPaused) actions.push({ do: 'cancel-switchover' });
         this.#promoteInstead(nowMs, actions);
         return;
       }
@@ -329,6 +332,8 @@ export class SentinelLeadership {
     if (replica !== undefined && stage.offset !== null && replica.offset >= stage.offset) {
       this.#method = 'promotion';
       this.#stage = { name: 'sending-promotion', sinceMs: nowMs, replica: stage.replica };
+    } else if (facts.isMasterLost) {
+      this.#abort(MASTER_LOST, actions);
     } else if (nowMs >= stage.sinceMs + drainTimeoutMs(facts, this.#isPlanned, stage.offset !== null)) {
       this.#abort({ cause: 'promotion-failed', why: 'timeout', text: NOT_CAUGHT_UP }, actions);
     }
@@ -460,11 +465,11 @@ export class SentinelLeadership {
     actions: LeadershipAction[],
   ): void {
     const replica = facts.replicas.find(({ name }) => name === stage.replica);
-    if (replica !== undefined && replica.reportsMaster && replica.reportNumber > stage.sentAtReport) {
+    if (replica !== undefined && replica.reportsMaster && replica.reportNumber > stage.sentAtReport)
       this.#record(stage.replica, nowMs, actions);
-      return;
-    }
-    this.#abortIfPromotionFailed(replica, stage.sinceMs, nowMs, facts, actions);
+    else if (this.isMasterPaused && facts.masterServingAtMs > stage.sinceMs)
+      this.#abortRefused(GIVEN_UP, actions);
+    else this.#abortIfPromotionFailed(replica, stage.sinceMs, nowMs, facts, actions);
   }
 
   #abortIfPromotionFailed(
@@ -479,7 +484,7 @@ export class SentinelLeadership {
       return true;
     }
     if (this.#method === 'switchover' && facts.isMasterLost) {
-      this.#abort({ cause: 'promotion-failed', why: 'down', text: 'the master is down' }, actions);
+      this.#abort(MASTER_LOST, actions);
       return true;
     }
     if (nowMs >= sinceMs + this.#promotionTimeoutMs(facts)) {
@@ -487,7 +492,7 @@ export class SentinelLeadership {
         {
           cause: 'promotion-failed',
           why: 'timeout',
-          text: this.#isMasterPaused && this.#isPlanned ? NOT_HANDED_OVER : 'no promotion in time',
+          text: this.isMasterPaused && this.#isPlanned ? NOT_HANDED_OVER : 'no promotion in time',
         },
         actions,
       );
@@ -566,7 +571,7 @@ export class SentinelLeadership {
   }
 
   #abort(reason: AbortReason, actions: LeadershipAction[]): void {
-    if (this.#isMasterPaused) actions.push({ do: 'cancel-switchover' });
+    if (this.isMasterPaused) actions.push({ do: 'cancel-switchover' });
     if (this.#isFenced) actions.push({ do: 'unfence' });
     this.#stage = { name: 'over' };
     actions.push(

@@ -135,11 +135,12 @@ export function leadershipFacts(
     limits: master.eligibilityLimits(nowMs),
     failoverTimeoutMs,
     reconfigurationTimeoutMs,
-    isMasterLost: master.isDurable && master.agreement.holds,
+    isMasterLost: master.agreement.holds,
     isMasterClosed:
       master.isDurable && !link.isUp && nowMs - (link.pingPendingSinceMs ?? nowMs) >= RECONNECTION_MS,
     isMasterDown: master.suspected || link.refusals.hasBegun,
     masterSilentMs: nowMs - (link.pingPendingSinceMs ?? nowMs),
+    masterServingAtMs: master.servingAtMs,
     downAfterMs: master.downAfterMs,
     successor: master.successor?.name ?? null,
     // The new master of a durable group acknowledges nothing until it has as many replicas as a write needs.

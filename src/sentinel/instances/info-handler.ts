@@ -120,7 +120,11 @@ export class InfoHandler {
 
   #periodMs(server: Server): number {
     const { infoMs } = this.sentinel.periods;
-    if (!(server instanceof Replica)) return Math.min(this.#guardedPeriodMs(server), infoMs);
+    if (!(server instanceof Replica)) {
+      // Only INFO shows that a master has given up FAILOVER.
+      if (server.leadership?.isMasterPaused === true) return WATCHED_INFO_MS;
+      return Math.min(this.#guardedPeriodMs(server), infoMs);
+    }
     const { master } = server;
     if (master.leadership?.watches(server.name) === true) return WATCHED_INFO_MS;
     const urgent =

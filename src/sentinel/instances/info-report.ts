@@ -18,6 +18,8 @@ export interface InfoReport {
   readonly version: string;
   readonly runId: string | null;
   readonly role: 'master' | 'replica' | null;
+  /** The server runs FAILOVER. */
+  readonly isSwitchingOver: boolean;
   readonly replicas: readonly ConnectedReplica[];
   readonly masterHost: string | null;
   readonly masterPort: number | null;
@@ -51,6 +53,7 @@ export function parseInfo(text: string): InfoReport {
     version: fields.get('redis_version') ?? '',
     runId: fields.get('run_id') ?? null,
     role,
+    isSwitchingOver: (fields.get('master_failover_state') ?? 'no-failover') !== 'no-failover',
     replicas,
     masterHost: fields.get('master_host') ?? null,
     masterPort: parsePort(fields.get('master_port') ?? ''),

@@ -70,6 +70,8 @@ export class MonitoredMaster extends ServerInstance {
   readonly election: Election;
   /** The failover that this sentinel leads; null without one. */
   leadership: SentinelLeadership | null = null;
+  /** When the last INFO was requested, if it shows a master that runs no FAILOVER; otherwise -Infinity. */
+  servingAtMs = -Infinity;
   /** Since when the master has reported a durable group that is too small to acknowledge writes. */
   private unformedSinceMs: number | null = null;
   /** The master that this server last reported; null if it reported the role master. */
@@ -342,6 +344,7 @@ export class MonitoredMaster extends ServerInstance {
   applyInfo(report: InfoReport, text: string, requestedAtMs: number, nowMs: number): void {
     this.applyCommonInfo(report, text, requestedAtMs, nowMs);
     this.priority = report.priority;
+    this.servingAtMs = report.role === 'master' && !report.isSwitchingOver ? requestedAtMs : -Infinity;
     const isUnformed = report.durable !== null && !isFormed(report.durable);
     this.unformedSinceMs = isUnformed ? (this.unformedSinceMs ?? nowMs) : null;
     const { masterHost: host, masterPort: port } = report;

@@ -5,20 +5,23 @@ import { NodesStore } from '../../../src/cluster/nodes-file/store.js';
 import { FailureAgreement } from '../../../src/failover/detection/failure-agreement.js';
 import { Election } from '../../../src/failover/sentinel/election.js';
 import { SentinelLeadership } from '../../../src/failover/sentinel/sentinel-leadership.js';
+import type { LeadershipFacts } from '../../../src/failover/sentinel/sentinel-leadership-types.js';
 import { VoteLedger } from '../../../src/failover/voting/vote-ledger.js';
 import { FileSystem } from '../../../src/base/platform/virtual/disk/file-system.js';
 import { GroupDatasetHistory } from '../../../src/sentinel/history/group-dataset-history.js';
 import { ConfigurationStore } from '../../../src/sentinel/configuration/configuration-store.js';
 import {
+  abandonedSwitchoverScenario,
   at,
   clusterScenario,
+  deathInSwitchoverScenario,
   REPLICA_MOVES,
   sentinelScenario,
   otherGroupScenario,
 } from '../../simulator/scenarios/scenarios.js';
 import type { Plan } from '../../simulator/plan/plan.js';
 import { testMutations } from './mutation.js';
-import { patch } from './patch.js';
+import { patch, type Patch } from './patch.js';
 
 const MASTER_DIES = at(2000, 6000, { kind: 'kill', target: 'server-1' });
 const ON_MOUNTS = [1, 2, 3].map((number) => at(0, 60_000, { kind: 'mount', target: `sentinel-${number}` }));
@@ -28,6 +31,17 @@ const NODE_DIES = at(2000, 6000, { kind: 'kill', target: 'm1' });
 function rivalCandidates(seed: string): Plan {
   const plan = sentinelScenario(seed, [MASTER_DIES], { sentinels: 5, quorum: 2 });
   return { ...plan, latency: { minMs: 20, maxMs: 80 } };
+}
+
+function withLeadershipFacts(wrong: Partial<LeadershipFacts>): Patch[] {
+  return patch(
+    SentinelLeadership,
+    'step',
+    (original) =>
+      function (this: SentinelLeadership, input, nowMs, around) {
+        return original.call(this, input, nowMs, { ...around, ...wrong });
+      },
+  );
 }
 
 testMutations([
@@ -179,6 +193,18 @@ testMutations([
       ]),
     timings: 3,
     rules: ['best-replica'],
+  },
+  {
+    name: 'a switchover goes on when its master is ODOWN',
+    apply: () => withLeadershipFacts({ isMasterLost: false }),
+    plan: deathInSwitchoverScenario,
+    rules: ['stuck-switchover'],
+  },
+  {
+    name: 'a switchover goes on when its master has given up FAILOVER',
+    apply: () => withLeadershipFacts({ masterServingAtMs: -Infinity }),
+    plan: abandonedSwitchoverScenario,
+    rules: ['stuck-switchover'],
   },
   {
     name: 'a replica does not notice that it belongs to another shard',

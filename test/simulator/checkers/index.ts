@@ -41,6 +41,7 @@ import { checkOneVotePerEpoch } from './one-vote-per-epoch.js';
 import { checkOneWriter } from './one-writer.js';
 import { checkReplicationSource } from './replication-source.js';
 import { checkPlannedFailover } from './planned-failover.js';
+import { checkStuckSwitchover } from './stuck-switchover.js';
 import { checkQuickCorrection } from './quick-correction.js';
 import { checkRecoveredMaster } from './recovered-master.js';
 import { checkRecovery } from './recovery.js';
@@ -94,6 +95,7 @@ export function installCheckers(scene: Scene): void {
   checkFormerMaster(scene);
   checkKeptWrites(scene);
   checkPlannedFailover(scene);
+  checkStuckSwitchover(scene);
   checkStalePromotion(scene);
   checkUnrelatedGroup(scene);
   checkWritableSuccessor(scene);

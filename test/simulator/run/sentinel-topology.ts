@@ -117,9 +117,13 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
     return null;
   }
 
-  manualFailover(target: string): void {
+  manualFailover(target: string, how: string): void {
     if (!this.world.member(target).isRunning) return;
-    this.world.send(target, ['SENTINEL', 'FAILOVER', MASTER_NAME], () => undefined);
+    this.world.send(
+      target,
+      ['SENTINEL', 'FAILOVER', MASTER_NAME, ...(how === '' ? [] : [how])],
+      () => undefined,
+    );
   }
 
   killOtherMasters(): () => void {

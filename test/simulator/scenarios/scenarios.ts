@@ -237,6 +237,26 @@ export function plannedFailoverScenario(seed: string): SentinelPlan {
   return sentinelScenario(seed, faults);
 }
 
+/** The master cannot complete a coordinated switchover, because it is cut off from its replicas. These faults follow. */
+function pendingSwitchoverScenario(seed: string, faults: readonly Fault[]): SentinelPlan {
+  const pending = [
+    at(1800, 1200, { kind: 'partition', left: ['server-1'], right: ['server-2', 'server-3'] }),
+    at(2000, 0, { kind: 'manual-failover', target: 'sentinel-1', how: 'COORDINATED' }),
+  ];
+  return sentinelScenario(seed, [...pending, ...faults], { failoverTimeoutMs: 180_000 });
+}
+
+export function deathInSwitchoverScenario(seed: string): SentinelPlan {
+  return pendingSwitchoverScenario(seed, [at(2500, 8000, { kind: 'kill', target: 'server-1' })]);
+}
+
+export function abandonedSwitchoverScenario(seed: string): SentinelPlan {
+  return pendingSwitchoverScenario(seed, [
+    at(2500, 0, { kind: 'command', target: 'server-1', args: ['FAILOVER', 'ABORT'] }),
+    at(8000, 4000, { kind: 'kill', target: 'server-1' }),
+  ]);
+}
+
 /** The master is cut off together with a client that continues to write to it. */
 export function isolatedMasterScenario(seed: string): SentinelPlan {
   const faults = [at(2000, 12_000, { kind: 'partition', left: ['server-1', 'client-1'], right: null })];
@@ -334,6 +354,16 @@ export const scenarios: readonly Scenario[] = [
     name: 'an operator orders a failover in a healthy group',
     story: 'The master hands over to a replica, which then has every acknowledged write.',
     plan: plannedFailoverScenario('planned-failover'),
+  },
+  {
+    name: 'the master dies during a coordinated switchover',
+    story: 'The switchover ends with ODOWN, and a failover follows without a wait for the failover timeout.',
+    plan: deathInSwitchoverScenario('death-in-switchover'),
+  },
+  {
+    name: 'the master gives up a coordinated switchover, and dies later',
+    story: 'The sentinel ends the switchover too, so the sentinels are free to replace the master.',
+    plan: abandonedSwitchoverScenario('abandoned-switchover'),
   },
   {
     name: 'a former master returns with a higher offset',

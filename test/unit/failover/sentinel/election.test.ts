@@ -425,6 +425,16 @@ describe('an ordered failover', () => {
     expect(bench.recorded(1, 1, CALM)).toEqual(['voted a 1', 'request-votes 1']);
     expect(bench.answer('b', 'a', 1, 2, CALM)).toEqual(['elected 1', 'lead 1']);
   });
+
+  it('the leader of a failed coordinated failover stands again immediately, even if its voters are stock sentinels', () => {
+    const bench = new Bench();
+    const around = { ...CALM, peers: [elector('b', { protocol: 'stock' }), elector('c')] };
+    bench.step({ kind: 'order', mode: 'coordinated' }, 0, around);
+    bench.recorded(1, 1, around);
+    bench.answer('b', 'a', 1, 2, around);
+    bench.step({ kind: 'leadership-failed', noGoodReplica: false }, 10, around);
+    expect(bench.step('look', 11, { ...around, confirmed: true })).toEqual(STOOD);
+  });
 });
 
 describe('in TILT mode', () => {

@@ -80,6 +80,7 @@ let options: {
   acting: boolean;
   successor: string | null;
   isMasterLost: boolean;
+  masterServingAtMs: number;
   membersOnly: boolean;
 };
 let leadership: SentinelLeadership;
@@ -92,6 +93,7 @@ beforeEach(() => {
     acting: true,
     successor: null,
     isMasterLost: false,
+    masterServingAtMs: -Infinity,
     membersOnly: false,
   };
   leadership = new SentinelLeadership(toEpoch(7), 1000, 1000, 'promotion');
@@ -116,6 +118,7 @@ function around(nowMs: number): LeadershipFacts {
     isMasterClosed: false,
     isMasterDown: false,
     masterSilentMs: 0,
+    masterServingAtMs: options.masterServingAtMs,
     downAfterMs: 1000,
     successor: options.successor,
     parallelSyncs: options.parallelSyncs,
@@ -279,6 +282,28 @@ describe('the promotion', () => {
       'awaiting-promotion',
     ]);
     expect(step(11_001)).toEqual(['cancel-switchover', 'aborted: promotion-failed', 'give up']);
+  });
+
+  describe('while the master runs FAILOVER', () => {
+    beforeEach(() => {
+      leadership = new SentinelLeadership(toEpoch(7), 1000, 1000, 'switchover');
+      change('x', { masterLinkUp: true });
+      reportAll(1001);
+      step(1001);
+    });
+
+    it('only INFO from after the command shows that the master has given up', () => {
+      options.masterServingAtMs = 1001;
+      expect(step(1002)).toEqual([]);
+      options.masterServingAtMs = 1101;
+      expect(step(1102)).toEqual(['cancel-switchover', 'aborted: promotion-failed', 'give up']);
+    });
+
+    it('a replica that has taken over is recorded although the master is ODOWN', () => {
+      options.isMasterLost = true;
+      report('x', 1002, { reportsMaster: true });
+      expect(step(1002)).toEqual(['persist 7']);
+    });
   });
 });
 

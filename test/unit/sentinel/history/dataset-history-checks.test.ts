@@ -603,7 +603,7 @@ describe('SENTINEL FAILOVER', () => {
       const group = startWith(rules);
       group.virtualWorld.network.partition(['server-1'], ['server-2', 'server-3']);
       write(group, 'server-1', 'key');
-      expect(String(failover(group))).toMatch(/has not (caught up|completed FAILOVER).*ACCEPT-LOSS/);
+      expect(String(failover(group))).toMatch(/has (not caught up|given up FAILOVER).*ACCEPT-LOSS/);
       group.advance(100);
       expect(group.call('server-1', 'SET', 'key', 1)).toBe('OK');
       expect(group.masterAt('sentinel-1')).toBe('server-1');
