@@ -15,6 +15,11 @@ export function infoFields(reply: unknown): Map<string, string> {
   return fields;
 }
 
+/** `standalone`, `cluster` or `sentinel`. Valkey has another name for the field. */
+export function serverModeIn(info: InfoFields): string | undefined {
+  return info.get('redis_mode') ?? info.get('server_mode');
+}
+
 /** The parts of a value such as `ip=10.0.0.1,port=6379`. */
 export function fieldsOfValue(value: string): InfoFields {
   return new Map(value.split(',').map((part) => part.split('=', 2) as [string, string]));

@@ -9,6 +9,7 @@ import { makeLocalCertificates } from '../../src/base/platform/node/certificates
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { startSentinelTopology as startProcesses } from '../../src/apps/topologies/sentinel-topology.js';
 import { addressOf, stopped, vedette, WAIT } from '../support/monitoring.js';
+import { oracleEngine } from '../support/oracles.js';
 import { freePort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
 
@@ -146,6 +147,20 @@ test('a cluster node is recognized by its address alone', async () => {
   const cluster = stopped(await startCluster());
   const { mode, members } = await statusOf([addressOf(cluster.nodes[0])]);
   expect([mode, members.length]).toEqual(['cluster', cluster.nodes.length]);
+});
+
+test.each([
+  ["the servers' password", ['--password', 'secret']],
+  ['a password of its own', ['--password', 'other', '--sentinel-password', 'secret']],
+])('a Valkey sentinel with %s is recognized by its address alone', async (_, login) => {
+  needs('valkey9');
+  const valkey = [oracleEngine('valkey9')];
+  const topology = await startProcesses(createNodePlatform(), { servers: valkey, sentinels: valkey });
+  onTestFinished(() => topology.close());
+  const [sentinel] = topology.sentinels;
+  await sentinel.call('ACL', 'SETUSER', 'default', 'resetpass', '>secret');
+  const { mode } = await statusOf([addressOf(sentinel.address), ...login]);
+  expect(mode).toBe('sentinel');
 });
 
 test('a group of stock Redis', async () => {

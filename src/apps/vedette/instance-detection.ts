@@ -6,7 +6,7 @@ import type { HostAndPort } from '../../client/address.js';
 import { ClientConnection, replyOrError, type ClientPlatform } from '../../client/connection.js';
 import type { Credentials } from '../../client/credentials.js';
 import { reasonOf } from '../../client/errors.js';
-import { infoFields } from '../../client/info.js';
+import { infoFields, serverModeIn } from '../../client/info.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { REVISION_SECTION } from '../../instance/administration/acl-and-config-origins.js';
 import { SENTINEL_PORT } from './option-values.js';
@@ -21,7 +21,7 @@ export async function hasSentinel(
   );
 }
 
-/** Probes with a command that only a sentinel knows. Most versions check its arguments before the login. */
+/** Probes with a command that only a sentinel knows. Most versions check its arguments before the login; for the others see {@link serverKind}. */
 function isSentinel(platform: ClientPlatform, address: HostAndPort, timeoutMs: number): Promise<boolean> {
   const connection = new ClientConnection(platform, { address, callTimeoutMs: timeoutMs });
   return new Promise((resolve) =>
@@ -50,7 +50,9 @@ export async function serverKind(
   address: HostAndPort,
   credentials: Credentials,
   timeoutMs: number,
-): Promise<'cluster' | 'standalone' | 'managed' | 'proxy' | 'refusing' | 'closing' | 'foreign' | null> {
+): Promise<
+  'sentinel' | 'cluster' | 'standalone' | 'managed' | 'proxy' | 'refusing' | 'closing' | 'foreign' | null
+> {
   const options = {
     ...credentials,
     isOptional: true as const,
@@ -72,6 +74,7 @@ export async function serverKind(
   }
   const info = infoFields(reply);
   if (info.size === 0) return null;
+  if (serverModeIn(info) === 'sentinel') return 'sentinel';
   if (info.has(REVISION_SECTION)) return info.get('tcp_port') === String(address.port) ? 'managed' : 'proxy';
   return info.get('cluster_enabled') === '1' ? 'cluster' : 'standalone';
 }

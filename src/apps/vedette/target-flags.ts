@@ -102,7 +102,13 @@ export async function accessByAddress(
     areSentinels(addresses),
     ...addresses.map((address) => serverKind(machine, address, target.serverCredentials, flags.timeout)),
   ]);
-  if (isSentinel) return accessToSeeds(platform, flags, addresses);
+  const refusing = addresses.filter((_, index) => modes[index] === 'refusing');
+  if (
+    isSentinel ||
+    modes.includes('sentinel') ||
+    (await acceptsSentinelLogin(platform, flags, machine, refusing))
+  )
+    return accessToSeeds(platform, flags, addresses);
   if (modes.includes('cluster')) return accessToSeeds(platform, { ...flags, cluster: addresses }, addresses);
   if (modes.includes('managed')) {
     const text = `${names[modes.indexOf('managed')]} is the port of a member's server. Name the member as --members does.`;
@@ -141,6 +147,21 @@ export async function accessByAddress(
   }
   if (absentMember === 'fail') throw new ServeError('NO_ANSWER', access.absence);
   return access;
+}
+
+/** Whether one of these instances, which refuse the servers' login, is a sentinel with a login of its own. */
+async function acceptsSentinelLogin(
+  platform: Platform,
+  flags: TargetFlags,
+  machine: Platform,
+  addresses: readonly HostAndPort[],
+): Promise<boolean> {
+  if (addresses.length === 0) return false;
+  const { server, sentinel } = new LoginSource(platform, flags).read(changeLog(platform));
+  if (sentinel === server) return false;
+  const credentials = credentialsFromText(sentinel.username, sentinel.password);
+  const kinds = addresses.map((address) => serverKind(machine, address, credentials, flags.timeout));
+  return (await Promise.all(kinds)).includes('sentinel');
 }
 
 function accessToSeeds(platform: Platform, flags: TargetFlags, seeds: readonly HostAndPort[]): Access {

@@ -2,7 +2,7 @@
 import { REVISION_SECTION } from '../../../instance/administration/acl-and-config-origins.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import { parseClusterNodes, type NodeView } from '../../../client/cluster-nodes.js';
-import { fieldsOfValue, infoFields, type InfoFields } from '../../../client/info.js';
+import { fieldsOfValue, infoFields, serverModeIn, type InfoFields } from '../../../client/info.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import type { Position } from '../format/types.js';
 import { sourceError, type SourceConnections } from './source-connections.js';
@@ -68,7 +68,7 @@ export function isNode(state: ServerState): state is NodeState {
 }
 
 export function modeOf({ info }: Pick<ServerState, 'info'>): string | undefined {
-  return info.get('redis_mode') ?? info.get('server_mode');
+  return serverModeIn(info);
 }
 
 /** A replica without a link to its master may lack any number of writes. */

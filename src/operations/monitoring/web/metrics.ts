@@ -1,6 +1,6 @@
 /** The metrics of a topology in the format of Prometheus. Those that redis_exporter has bear its names. */
 import { Counter, Gauge, Registry } from 'prom-client';
-import { fieldsOfValue } from '../../../client/info.js';
+import { fieldsOfValue, serverModeIn } from '../../../client/info.js';
 import type { HttpResponse } from '../../../base/platform/http.js';
 import { certificateExpiries } from '../model/certificate-expiry.js';
 import { flagsOf } from '../model/sentinel-views.js';
@@ -240,7 +240,7 @@ function scrapeMember(
     role: info.get('role') ?? '',
     redis_version: info.get('redis_version') ?? '',
     // The second name is Valkey's.
-    redis_mode: info.get('redis_mode') ?? info.get('server_mode') ?? '',
+    redis_mode: serverModeIn(info) ?? '',
   });
   const followed = { master_host: info.get('master_host') ?? '', master_port: info.get('master_port') ?? '' };
   for (const [field, name] of INFO_METRICS) {
