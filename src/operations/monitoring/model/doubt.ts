@@ -8,6 +8,6 @@ export interface Doubt {
   readonly members: readonly Peer[];
   /** Whether the verdict depends on this doubt. */
   readonly isDecisive: boolean;
-  /** The dry run was allowed, but the group has changed since. */
-  readonly isOutdated?: boolean;
+  /** Why a later check may resolve this doubt, as a sentence. Absent if this program lacks access. */
+  readonly transientReason?: string;
 }

@@ -242,7 +242,9 @@ export function* doubtsAboutSuccessor(election: Election, { replicas }: Group): 
     members.length - untried.length < (numberIn(info, 'durable_answers_needed') ?? 0)
   ) {
     const text = `whether ${name} reaches the other replicas`;
-    yield { text, members: [winner], isDecisive: true, isOutdated: response.checks.selfChecks.has('') };
+    const wasAllowed = response.checks.selfChecks.has('');
+    const transientReason = wasAllowed ? 'The group has changed during the check.' : undefined;
+    yield { text, members: [winner], isDecisive: true, transientReason };
   }
   const dependsOnSettings =
     info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';

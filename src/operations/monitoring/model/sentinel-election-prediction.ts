@@ -15,7 +15,14 @@ import {
   type Election,
 } from './election-outcome.js';
 import type { Doubt } from './doubt.js';
-import { isLocalReplica, isPingRefused, isReached, knownSentinelCount, viewOf } from './sentinel-views.js';
+import {
+  isLocalReplica,
+  isPingRefused,
+  isReached,
+  knownSentinelCount,
+  pendingLeadersOf,
+  viewOf,
+} from './sentinel-views.js';
 import { isVedette, type Candidate, type Group, type Peer } from './topology.js';
 import { acknowledgementsAt, hasFailedDisk, refusesPing } from './write-availability.js';
 
@@ -84,7 +91,7 @@ export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Electio
               isDecisive: true,
             },
           ]
-        : doubtsAbout(able, name),
+        : [...doubtsAbout(able, name), ...doubtsAboutPendingFailover(group)],
   };
 }
 
@@ -272,6 +279,17 @@ function checkByServer(sentinel: Peer, replica: Candidate): CheckResult | null {
 /** The flag `disconnected` also stands for a missing subscription, without which Vedette's sentinels can promote. */
 function withoutSubscription(fields: Fields): Fields {
   return new Map(fields).set('flags', (fields.get('flags') ?? '').replace(',disconnected', ''));
+}
+
+/** The prediction assumes idle sentinels. Whether a leader gives way when the master dies depends on its program and release. */
+function doubtsAboutPendingFailover(group: Group): Doubt[] {
+  if (!group.master.isAlive || group.master.isSuspected) return [];
+  return pendingLeadersOf(group).map((leader) => ({
+    text: `whether the failover that ${leader.name} is running will succeed`,
+    members: [leader],
+    isDecisive: true,
+    transientReason: 'The sentinels that have voted for it start no other failover until it has ended.',
+  }));
 }
 
 function doubtsAbout(able: readonly Leader[], name: string): Doubt[] {

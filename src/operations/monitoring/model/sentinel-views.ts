@@ -38,6 +38,18 @@ export function flagsOf(fields: Fields): string[] {
   return (fields.get('flags') ?? '').split(',');
 }
 
+/** Such a sentinel replies INPROG to SENTINEL FAILOVER. */
+export function isFailingOver({ fields }: SentinelView): boolean {
+  return flagsOf(fields).includes('failover_in_progress');
+}
+
+/** The sentinels that run a failover, and have not promoted a replica yet. */
+export function pendingLeadersOf(group: Group): Peer[] {
+  return watchersOf(group)
+    .filter(({ view }) => isFailingOver(view) && view.master === addressIn(view.fields))
+    .map(({ sentinel }) => sentinel);
+}
+
 /** Whether a sentinel's fields for a master describe a replica at a loopback address. */
 export function isLocalReplica(fields: Fields): boolean {
   return fields.get('role-reported') === 'slave' && isLocalMachineHost(fields.get('ip') ?? '');

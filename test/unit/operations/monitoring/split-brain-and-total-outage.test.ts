@@ -190,6 +190,42 @@ describe('a failover that does not come has its reason, and its commands work', 
   });
 });
 
+describe('while a sentinel runs a failover', () => {
+  /** The leader waits for a promotion that cannot happen, because the master has no link to its replicas. */
+  function withPendingSwitchover(): Bench {
+    const bench = started();
+    for (const name of SENTINELS) bench.call(name, 'SENTINEL', 'SET', NAME, 'failover-timeout', '180000');
+    bench.network.partition(['server-1'], ['server-2', 'server-3']);
+    bench.asClient('SET', 'key', '2');
+    bench.world.send('sentinel-1', ['SENTINEL', 'FAILOVER', NAME, 'COORDINATED'], () => undefined);
+    bench.world.advance(100);
+    return bench;
+  }
+
+  test('no other failover is promised', async () => {
+    const bench = withPendingSwitchover();
+    // The master serves again, and the leader does not see that.
+    bench.network.partition(['sentinel-1'], ['server-1']);
+    bench.call('server-1', 'FAILOVER', 'ABORT');
+    const { groups } = await statusOf(bench);
+    expect(groups[0].verdict.unchecked).toContain(
+      `whether the failover that ${bench.addressOf('sentinel-1')} is running will succeed`,
+    );
+  });
+
+  test('the forced failover goes to another sentinel', async () => {
+    const bench = withPendingSwitchover();
+    // The leader never sees ODOWN, like a sentinel that does not give way.
+    bench.call('sentinel-1', 'SENTINEL', 'SET', NAME, 'quorum', '4');
+    bench.world.kill('server-1');
+    bench.world.advance(25_000);
+    const cause = (await statusOf(bench)).causes.find(({ codes }) => codes.includes('stuck-failover'));
+    expect(cause?.reason).toContain(`${bench.addressOf('sentinel-1')} is still running a failover`);
+    const [host] = bench.addressOf('sentinel-2').split(':');
+    expect(cause?.commands).toEqual([expect.stringMatching(`-h ${host} .*SENTINEL FAILOVER`)]);
+  });
+});
+
 test('sentinels in TILT mode are waited for, and not overruled', async () => {
   const bench = started();
   for (const name of SENTINELS) bench.world.pause(name);

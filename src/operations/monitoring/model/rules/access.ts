@@ -124,7 +124,7 @@ const RIGHTS_OF_THIS_PROGRAM = [
 ];
 
 export function* unchecked({ doubts }: JudgedGroup, { adviceWriter }: AssessmentContext): Explanations {
-  for (const { text, members, isDecisive, isOutdated = false } of doubts) {
+  for (const { text, members, isDecisive, transientReason } of doubts) {
     if (!isDecisive) continue;
     const problem = members.find((member) => member.response === null)?.problem;
     const cause =
@@ -136,17 +136,18 @@ export function* unchecked({ doubts }: JudgedGroup, { adviceWriter }: Assessment
     yield {
       title: `It is unknown ${text}`,
       members: addressesOf(members),
-      reason: isOutdated ? 'The group has changed during the check.' : cause,
-      commands: isOutdated
-        ? [advice('Check again.')]
-        : members.map((member) =>
-            member.response === null
-              ? adviceWriter.at(member, 'PING')
-              : withSentence(
-                  `Grant that user the permissions ${RIGHTS_OF_THIS_PROGRAM.join(' ')}.`,
-                  adviceWriter.at(member, 'ACL', 'SETUSER', 'YOUR_USER', RIGHTS_OF_THIS_PROGRAM),
-                ),
-          ),
+      reason: transientReason ?? cause,
+      commands:
+        transientReason !== undefined
+          ? [advice('Check again.')]
+          : members.map((member) =>
+              member.response === null
+                ? adviceWriter.at(member, 'PING')
+                : withSentence(
+                    `Grant that user the permissions ${RIGHTS_OF_THIS_PROGRAM.join(' ')}.`,
+                    adviceWriter.at(member, 'ACL', 'SETUSER', 'YOUR_USER', RIGHTS_OF_THIS_PROGRAM),
+                  ),
+            ),
       evidence: members.map(responds),
       causedBy: members.map((member) => causedByInstance(member)),
     };

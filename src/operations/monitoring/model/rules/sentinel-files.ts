@@ -4,7 +4,7 @@ import { counted, enumerated } from '../../../../base/text/format.js';
 import { addressIn, numberIn, splitAddress } from '../../../../client/printable-text.js';
 import { advice, line } from '../advice/step.js';
 import { fact, isMaster, responds } from '../facts/observed-fact.js';
-import { flagsOf, isLocalReplica, isWatched, viewOf, watchersOf } from '../sentinel-views.js';
+import { isFailingOver, isLocalReplica, isWatched, viewOf, watchersOf } from '../sentinel-views.js';
 import { addressesOf, compareAddresses, serversOf, type Server } from '../topology.js';
 import { effectsOfSentinels, type AssessmentContext, type Explanations, type JudgedGroup } from './rule.js';
 import { effectsAt, failoverEffects } from './finding-references.js';
@@ -50,8 +50,8 @@ export function* loopbackMasters(group: JudgedGroup): Explanations {
 function currentWatchers(group: JudgedGroup): ReturnType<typeof watchersOf> {
   const watchers = watchersOf(group);
   const epochs = watchers.map(({ view }) => numberIn(view.fields, 'config-epoch') ?? 0);
-  const isFailingOver = watchers.some(({ view }) => flagsOf(view.fields).includes('failover_in_progress'));
-  return isFailingOver ? [] : watchers.filter((_, index) => epochs.every((epoch) => epoch <= epochs[index]));
+  if (watchers.some(({ view }) => isFailingOver(view))) return [];
+  return watchers.filter((_, index) => epochs.every((epoch) => epoch <= epochs[index]));
 }
 
 export function* monitoredReplicas(group: JudgedGroup): Explanations {

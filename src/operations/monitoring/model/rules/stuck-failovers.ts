@@ -7,7 +7,7 @@ import { isGuarded } from '../data-loss-guard-status.js';
 import { fileProblem } from '../election-outcome.js';
 import { responds } from '../facts/observed-fact.js';
 import { promotionCheck } from '../sentinel-election-prediction.js';
-import { watchersOf } from '../sentinel-views.js';
+import { isFailingOver, pendingLeadersOf, watchersOf } from '../sentinel-views.js';
 import { isVedette, type Candidate, type Peer } from '../topology.js';
 import { keyCount } from '../write-availability.js';
 import { promotionBlock } from './data-loss.js';
@@ -60,13 +60,17 @@ function bestReplicaOf(group: JudgedGroup): Candidate | undefined {
     .at(0);
 }
 
-function reasonOf({ verdict, replicaBlocker, electors }: JudgedGroup, replica: Candidate): string {
+function reasonOf(group: JudgedGroup, replica: Candidate): string {
+  const { verdict, replicaBlocker, electors } = group;
   if (verdict.obstacle !== null)
     return verdict.obstacle === replicaBlocker
       ? `The failover passes over ${replicaBlocker}.`
       : `It lacks votes: ${verdict.obstacle}.`;
   const reportedReason = replica.info.get('cluster_not_failing_over_reason')?.replace(/\.$/, '');
   if (reportedReason !== undefined) return `${replica.name} reports "${reportedReason}".`;
+  const leader = pendingLeadersOf(group).at(0);
+  if (leader !== undefined)
+    return `${leader.name} is still running a failover, which can last for the failover-timeout.`;
   return electors === 'sentinels'
     ? 'The failover is overdue, and only the logs of the sentinels show why. After a failed attempt they wait for up to twice the failover-timeout.'
     : `The failover is overdue, and only the log of ${replica.name} shows why.`;
@@ -102,6 +106,8 @@ function promotionSteps(group: JudgedGroup, replica: Candidate, adviceWriter: Ad
     return adviceWriter.discard(warning, replica, args);
   }
   const sentinel = leaderFor(group, replica);
+  if (sentinel === undefined)
+    return [advice('A sentinel accepts no other failover until its own has ended. Wait, and check again.')];
   const failover = ['SENTINEL', 'FAILOVER', name];
   if (!isRefused) return adviceWriter.discard(warning, sentinel, failover);
   // Sentinels without guards have no such override, and ignore the age of a link only at a server that is a master.
@@ -116,13 +122,15 @@ function promotionSteps(group: JudgedGroup, replica: Candidate, adviceWriter: Ad
   ];
 }
 
-/** The sentinel to send the override to. Vedette's can override more than stock ones, and none acts in TILT mode. */
-function leaderFor(group: JudgedGroup, replica: Candidate): Peer {
+/** The idle sentinel to send the override to. Vedette's can override more than stock ones, and none acts in TILT mode. */
+function leaderFor(group: JudgedGroup, replica: Candidate): Peer | undefined {
   const rankOf = (sentinel: Peer): number =>
     4 * Number((promotionCheck(sentinel, group.name, replica)?.code ?? 'ok') !== 'ok') +
     2 * (numberIn(sentinel.response?.info, 'sentinel_tilt') ?? 0) +
     Number(!isVedette(sentinel));
   return watchersOf(group)
+    .filter(({ view }) => !isFailingOver(view))
     .map(({ sentinel }) => sentinel)
-    .sort((a, b) => rankOf(a) - rankOf(b))[0];
+    .sort((a, b) => rankOf(a) - rankOf(b))
+    .at(0);
 }
