@@ -2,6 +2,7 @@
  * `vedette status --can-stop`: says whether one instance may stop now. It changes nothing itself. The output is a shell script, so that a
  * loop can run the switchover that a master needs first.
  */
+import { numberIn } from '../../../client/printable-text.js';
 import { findOpenAccess } from '../../../operations/monitoring/hardening/unauthenticated-access.js';
 import { HardeningScript } from '../../../operations/monitoring/hardening/hardening-script.js';
 import { assess, topologyOf } from '../../../operations/monitoring/model/assess-topology.js';
@@ -41,9 +42,14 @@ async function check(address: string, access: Access, flags: TargetFlags): Promi
   const { machine, target, cli } = access;
   if (access.reports !== undefined) return { canStop: false, reason: OF_MEMBERS };
   const survey = new TopologySurvey(machine, target);
+  const startOffsets = new Map<string, number>();
+  survey.on('reading', ({ reading }) => {
+    const offset = numberIn(reading?.response?.info, 'master_repl_offset');
+    if (reading?.response && offset !== null) startOffsets.getOrInsert(reading.response.id, offset);
+  });
   try {
     const readings = await survey.readAll();
-    const blocker = stopBlockerOf(address, topologyOf(readings), assess(readings, cli));
+    const blocker = stopBlockerOf(address, topologyOf(readings), assess(readings, cli), startOffsets);
     if (blocker === null) return { canStop: true, reason: 'All instances are up and in sync.' };
     const { reason, switchover } = blocker;
     if (switchover === undefined) return { canStop: false, reason };

@@ -5,7 +5,9 @@
  * after the previous step, and a master must first hand its role to a replica.
  */
 import { enumerated } from '../../../base/text/format.js';
-import { flagsOf, isReached, watchersOf } from './sentinel-views.js';
+import { numberIn } from '../../../client/printable-text.js';
+import { canLogIn } from './election-outcome.js';
+import { isFailingOver, isReached, watchersOf } from './sentinel-views.js';
 import type { Status } from './status.js';
 import { allServers, instancesOf, isVedette, type Group, type Peer, type Topology } from './topology.js';
 import { replicasNeededBy } from './write-availability.js';
@@ -17,12 +19,24 @@ export interface StopBlocker {
   readonly switchover?: { readonly at: Peer; readonly args: readonly string[] };
 }
 
+/** The replication offsets of the servers at the start of the check, by id. */
+export type StartOffsets = ReadonlyMap<string, number>;
+
 /** Null if the instance at this address may stop. */
-export function stopBlockerOf(address: string, topology: Topology, status: Status): StopBlocker | null {
+export function stopBlockerOf(
+  address: string,
+  topology: Topology,
+  status: Status,
+  startOffsets: StartOffsets,
+): StopBlocker | null {
   const instances = instancesOf(topology);
   if (instances.length > 0 && !instances.some((instance) => instance.address === address))
     return { reason: 'It is not among the addresses that `vedette status --all` lists.' };
-  const [reason] = [...unsettled(topology, status), ...outagesWithout(address, topology)];
+  const [reason] = [
+    ...unsettled(topology, status),
+    ...laggingReplicas(topology, startOffsets),
+    ...outagesWithout(address, topology),
+  ];
   if (reason !== undefined) return { reason };
   const group = topology.groups.find(({ master }) => master.address === address);
   return group === undefined ? null : switchoverOf(group, status);
@@ -32,6 +46,10 @@ function* unsettled(topology: Topology, { health, summary, members, findings }: 
   for (const { name, state, disagreement } of members) {
     if (state !== 'up') yield `${name} is ${state}.`;
     if (disagreement !== null) yield `${name} ${disagreement}.`;
+  }
+  for (const group of topology.groups) {
+    for (const { sentinel, view } of watchersOf(group))
+      if (isFailingOver(view)) yield `${sentinel.name} is running a failover of ${group.name}.`;
   }
   if (health !== 'healthy') yield `${summary} \`vedette status\` says why.`;
   for (const { code, title } of findings)
@@ -46,12 +64,20 @@ function* unsettled(topology: Topology, { health, summary, members, findings }: 
   yield* unsettledNodes(topology);
 }
 
+/** A link that is up proves nothing, because a paused replica keeps it. Only the replica's own response shows what it has applied. */
+function* laggingReplicas({ groups }: Topology, startOffsets: StartOffsets): Iterable<string> {
+  for (const { master, replicas } of groups) {
+    const needed = startOffsets.get(master.response?.id ?? '') ?? Infinity;
+    for (const { name, response } of replicas)
+      if ((numberIn(response?.info, 'slave_repl_offset') ?? -1) < needed)
+        yield `${name} has not confirmed the latest writes of ${master.name}.`;
+  }
+}
+
 /** Instances are compared by id, because a server's id shows that the sentinel has seen it since its restart. */
 function* unsettledSentinels(group: Group): Iterable<string> {
   const announced = group.replicas.filter(({ info }) => info.get('replica_announced') !== '0');
   for (const { sentinel, view } of watchersOf(group)) {
-    if (flagsOf(view.fields).includes('failover_in_progress'))
-      yield `${sentinel.name} is running a failover of ${group.name}.`;
     const reached = [...view.sentinels, ...view.replicas].filter(isReached).map((each) => each.get('runid'));
     const missed = [...group.voters, ...announced].filter(
       ({ id }) => id !== sentinel.id && !reached.includes(id),
@@ -82,6 +108,11 @@ function* outagesWithout(address: string, { groups }: Topology): Iterable<string
 }
 
 function switchoverOf({ name, master, replicas, voters, electors }: Group, { groups }: Status): StopBlocker {
+  const refusing = replicas.find((replica) => !canLogIn(master, replica));
+  if (refusing !== undefined)
+    return {
+      reason: `It is a master, and cannot switch over, because ${refusing.name} would refuse its login. Set its masterauth, and its masteruser if the replicas have one.`,
+    };
   const reason = 'It is a master. This command switches over:';
   if (electors !== 'sentinels') {
     const { successor } = groups.find((group) => group.master === master.address)!.verdict;

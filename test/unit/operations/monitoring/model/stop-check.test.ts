@@ -70,6 +70,45 @@ describe('with sentinels', () => {
     expect(await blockerOf(world, 'server-2')).toContain(addressOf(world, 'server-3'));
   });
 
+  test.each([
+    [
+      'applies no writes',
+      (world: SentinelWorld) => world.call('server-3', 'CLIENT', 'PAUSE', 20_000, 'WRITE'),
+    ],
+    ['is stopped by a signal', (world: SentinelWorld) => world.pause('server-3')],
+  ])('nothing stops while a replica %s, although its link is up', async (_, pause) => {
+    const world = SentinelWorld.of(3, 3, PATIENT);
+    await untilItMayStop(world, 'server-2');
+    pause(world);
+    world.call('server-1', 'SET', 'key', 'value');
+    expect(await blockerOf(world, 'server-2')).toContain(addressOf(world, 'server-3'));
+  });
+
+  test('a replica may lag behind the writes that follow the start of the check', async () => {
+    const world = SentinelWorld.of(3, 3, PATIENT);
+    await untilItMayStop(world, 'server-2');
+    world.processOf('server-1').timers.after(100, () => {
+      world.virtualWorld.network.partition(['server-1'], ['server-3']);
+      world.send('server-1', ['SET', 'key', 'value'], () => undefined);
+    });
+    expect(await blockerOf(world, 'server-2')).toBeNull();
+  });
+
+  test('a master gets no switchover while the replicas would refuse its login', async () => {
+    const world = SentinelWorld.of(3, 3, PATIENT);
+    for (const name of ['server-1', 'server-2', 'server-3']) {
+      world.call(name, 'ACL', 'SETUSER', 'replication', 'on', '>word', '+@all');
+      world.call(name, 'CONFIG', 'SET', 'masteruser', 'replication');
+      if (name !== 'server-1') world.call(name, 'CONFIG', 'SET', 'masterauth', 'word');
+    }
+    await untilItMayStop(world, 'server-2');
+    const blocker = await blockerOf(world, 'server-1');
+    expect(blocker).toContain('Set its masterauth');
+    expect(blocker).not.toContain('SENTINEL FAILOVER');
+    world.call('server-1', 'CONFIG', 'SET', 'masterauth', 'word');
+    await untilItMayStop(world, 'server-1');
+  });
+
   test('nothing stops while a sentinel waits for votes', async () => {
     const world = SentinelWorld.of(3, 3, PATIENT);
     await untilItMayStop(world, 'server-2');
