@@ -6,7 +6,7 @@ import type { AdviceWriter } from '../advice/advice-writer.js';
 import { advice, type Step } from '../advice/step.js';
 import { holdAt, isGuarded, lacksDataset } from '../data-loss-guard-status.js';
 import { fact, isMaster } from '../facts/observed-fact.js';
-import { fieldsFor, watchersOf } from '../sentinel-views.js';
+import { isFailingOver, fieldsFor, watchersOf } from '../sentinel-views.js';
 import {
   addressesOf,
   isVedette,
@@ -108,8 +108,10 @@ export function promotionBlock(replica: Candidate, group: Group): PromotionBlock
   return { reason: "it has never had that master's data", source: 'INFO replication', at: replica, args };
 }
 
+/** Prefers an idle sentinel, because the others refuse the override. */
 function holdOf(replica: Server, group: Group): (Hold & { readonly sentinel: Peer }) | undefined {
   return (group.electors === 'sentinels' ? watchersOf(group) : [])
+    .sort((a, b) => Number(isFailingOver(a.view)) - Number(isFailingOver(b.view)))
     .flatMap(({ sentinel, view }) => {
       const hold = holdAt(view, replica, group.master);
       return hold?.kind === 'stale' || hold?.kind === 'ahead' ? { ...hold, sentinel } : [];
