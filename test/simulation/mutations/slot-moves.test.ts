@@ -1,6 +1,7 @@
 /** Deliberate faults in the moves of slots, key by key and as a whole. */
 import { ReplyError } from '../../../src/client/reply.js';
 import { ClusterStateEvaluator } from '../../../src/cluster/rules/cluster-state-evaluator.js';
+import { OpenSlots } from '../../../src/cluster/open-slots/open-slots.js';
 import { CompletedSlotImports } from '../../../src/cluster/rules/completed-slot-imports.js';
 import { SlotImports } from '../../../src/cluster/slot-migration/slot-imports.js';
 import { SlotStream } from '../../../src/cluster/slot-migration/slot-stream.js';
@@ -21,7 +22,7 @@ import {
   ATOMIC_MOVE,
 } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
-import { patch, patchPrivate } from './patch.js';
+import { all, patch, patchPrivate } from './patch.js';
 
 testMutations([
   {
@@ -101,7 +102,11 @@ testMutations([
   },
   {
     name: 'the target of a slot gives it up when its source outbids it',
-    apply: () => patch(CompletedSlotImports, 'reopenOutbid', () => () => 0),
+    apply: () =>
+      all(
+        patch(CompletedSlotImports, 'reopenOutbid', () => () => 0),
+        patch(OpenSlots, 'keepUnmovedKeys', () => () => undefined),
+      ),
     plan: (seed) => clusterScenario(seed, OUTBID_MOVE),
     timings: 3,
     rules: ['migrated-keys'],
