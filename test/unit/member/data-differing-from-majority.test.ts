@@ -82,7 +82,7 @@ describe.each<[string, ServedOptions, number | undefined]>([
   test('it is elected if no other member may be', () => {
     const { world, odd, master, other } = withOutvoted();
     const { values } = serverOf(world, other).server.config;
-    Object.assign(values, { 'replica-priority': 0, 'cluster-replica-no-failover': true });
+    Object.assign(values, { 'replica-priority': 0, 'cluster-replica-no-failover': 'yes' });
     world.kill(master);
     world.until(() => masterOf(world) === odd, LIMIT_MS);
     expect(call(world, odd, 'SET', 'later', '1')).toBe('OK');
