@@ -5,6 +5,9 @@
  *     following -> refusing -> conceded -> saving -> secured -> following
  *         |                       ^          |
  *         +---------> saving      +-- cannot-save
+ *
+ * A failed save returns to the state in which it began. Only a routine file is given up, and only on a full disk, because the rejoin after
+ * an ordinary failover must not need more space than in Redis.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { SaveReason } from '../../engine/persistence/rescued-files/kinds.js';
@@ -22,17 +25,21 @@ import { discardOf, type Assignment, type Discard, type Origin } from './resync-
 /** The offset that stands for the entire dataset. */
 const ALL_DATA = -1;
 
+/** `conceded`: the master has lost data and stays. `error` is that of the last attempt to save this server's data. */
+interface Unsecured {
+  readonly kind: 'following' | 'conceded';
+  readonly error: string | null;
+}
+
 type State =
-  | { readonly kind: 'following' }
+  | Unsecured
   | { readonly kind: 'refusing'; readonly reason: string; readonly untilMs: number }
-  /** The master has lost data and stays. `error` is that of the last attempt to save them. */
-  | { readonly kind: 'conceded'; readonly error: string | null }
   | { readonly kind: 'saving'; readonly error: string | null }
-  | { readonly kind: 'cannot-save'; readonly error: string; readonly timer: Timer }
+  | { readonly kind: 'cannot-save'; readonly error: string; readonly next: Unsecured; readonly timer: Timer }
   /** The writes after this offset are in a file or on a live master, or need no file. */
   | { readonly kind: 'secured'; readonly reason: SaveReason; readonly afterOffset: number };
 
-const FOLLOWING: State = { kind: 'following' };
+const FOLLOWING: State = { kind: 'following', error: null };
 /** The data are discarded without a file, by this server's settings. */
 const SKIPPED: State = { kind: 'secured', reason: 'lost', afterOffset: ALL_DATA };
 const NO_FILE =
@@ -108,7 +115,7 @@ export class AsyncReplicaGuard {
     this.master = null;
     if (state.kind === 'refusing')
       this.enter(assignment === 'operator' ? { kind: 'conceded', error: null } : FOLLOWING);
-    else if (state.kind === 'cannot-save') this.enter({ kind: 'conceded', error: state.error });
+    else if (state.kind === 'cannot-save') this.enter(state.next);
   }
 
   /** This cluster node moves to another shard, and the master that it leaves is alive. */
@@ -214,7 +221,7 @@ export class AsyncReplicaGuard {
     const isSecured = state.kind === 'secured' && state.afterOffset <= (discard.shared?.offset ?? ALL_DATA);
     if (isSecured && (state.reason === 'lost' || reason !== 'lost')) return true;
     if (this.savesFiles) {
-      this.save(reason, discard, state.kind === 'conceded' ? state.error : null);
+      this.save(reason, discard, 'error' in state ? state.error : null);
       return false;
     }
     if (reason === 'lost') context.server.log.warning(NO_FILE);
@@ -226,17 +233,18 @@ export class AsyncReplicaGuard {
     const { server, persistence, onIdle } = this.context;
     const saving: State = { kind: 'saving', error: lastError };
     this.enter(saving);
-    const end = (afterOffset: number, error: string | null): void => {
+    const end = (afterOffset: number, error: string | null, isDiskFull = false): void => {
       // After a promotion the file may lack writes.
       if (this.state !== saving) return;
       server.beginTurn();
-      if (error !== null && reason === 'lost') return this.waitForRoom(error, lastError === null);
+      if (error !== null && (reason === 'lost' || !isDiskFull))
+        return this.retryLater(reason, error, lastError === null);
       if (error !== null) server.log.warning(`${error}. They are discarded, as in Redis.`);
       this.enter({ kind: 'secured', reason, afterOffset });
       onIdle();
     };
     const saveSnapshot = (): void =>
-      persistence.rescuedFiles.saveSnapshot(reason, (error) => end(ALL_DATA, error));
+      persistence.rescuedFiles.saveSnapshot(reason, (error, isDiskFull) => end(ALL_DATA, error, isDiskFull));
     const tail = shared === null || reason === 'unknown' ? null : this.dataset.tailAfter(shared);
     if (shared === null || reason === 'unknown' || tail === null) return saveSnapshot();
     persistence.rescuedFiles.saveTail(reason, tail, shared.offset, (error) => {
@@ -247,15 +255,16 @@ export class AsyncReplicaGuard {
     });
   }
 
-  private waitForRoom(error: string, isFirst: boolean): void {
+  private retryLater(reason: SaveReason, error: string, isFirst: boolean): void {
     const { server, onIdle } = this.context;
     if (isFirst) server.log.warning(errorText(error));
+    const next: Unsecured = { kind: reason === 'lost' ? 'conceded' : 'following', error };
     const timer = server.platform.timers.after(SAVE_RETRY_MS, () => {
       server.beginTurn();
-      this.enter({ kind: 'conceded', error });
+      this.enter(next);
       onIdle();
     });
-    this.enter({ kind: 'cannot-save', error, timer });
+    this.enter({ kind: 'cannot-save', error, next, timer });
   }
 
   private enter(state: State): void {

@@ -1,11 +1,10 @@
 /** Measures the snapshot of the dataset and writes it to a rescued file, whenever no other snapshot or load is running. */
 import type { Timer } from '../../../base/platform/platform.js';
-import { systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
 import { EMPTY_CHECKSUM, extendChecksum, formatChecksum } from '../aof/checksum.js';
 import { SnapshotFile } from '../snapshot/snapshot-file.js';
 import type { SnapshotWalk } from '../snapshot/snapshot-walk.js';
-import type { Written } from './excerpt-writer.js';
+import { problemOf, type SaveProblem, type Written } from './save-problem.js';
 import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 
@@ -75,11 +74,12 @@ export class DatasetWriter {
       const format = snapshots.preferredVersion;
       const target = { path: '', createTemporary: () => temporaries.create('snapshot') };
       let checksum = EMPTY_CHECKSUM;
+      let problem: SaveProblem | null = null;
       const file = new SnapshotFile(this.server.platform, target, snapshots.newFrame(format, null), true, {
         onBackpressure: (isBehind) => (isBehind ? walk.pause() : walk.resume()),
         onDone: (error) => {
-          const problem = error && systemErrorText(error);
-          if (problem !== null && target.path === '') walk.abort(problem);
+          problem = problemOf(error);
+          if (problem !== null && target.path === '') walk.abort(problem.text);
           else done(problem, target.path);
         },
       });
@@ -95,7 +95,7 @@ export class DatasetWriter {
           },
           onAborted: (reason) => {
             file.onAborted();
-            done(reason);
+            done(problem ?? problemOf(reason));
           },
         },
         format,

@@ -6,6 +6,7 @@ import { EMPTY_CHECKSUM, extendChecksum } from '../aof/checksum.js';
 import { readRange } from '../aof/read-range.js';
 import type { TemporaryFile, TemporaryFiles } from '../temporary-files.js';
 import type { RescuedFile } from './kinds.js';
+import { problemOf, type Written } from './save-problem.js';
 
 export interface Excerpt {
   /** An upper bound. */
@@ -13,9 +14,6 @@ export interface Excerpt {
   /** @param write returns false after a failure, so that the excerpt can end early */
   copyTo(write: (bytes: Buffer) => boolean, done: (problem: string | null) => void): void;
 }
-
-/** There is no path if there was nothing to save. */
-export type Written = (problem: string | null, path?: string) => void;
 
 /**
  * @param namesakes the files of earlier attempts. One that begins with the excerpt is kept in place of a new file, because a crash may have
@@ -30,28 +28,28 @@ export function writeExcerpt(
   done: Written,
 ): void {
   let file: TemporaryFile | undefined;
-  let problem: string | null = null;
+  let problem: Error | string | null = null;
   let [sizeBytes, checksum] = [0, EMPTY_CHECKSUM];
   const attempt = (work: () => void): boolean => {
     try {
       if (problem === null) work();
     } catch (error) {
       if (!isSystemError(error)) throw error;
-      problem = systemErrorText(error);
+      problem = error;
     }
     return problem === null;
   };
   const end = (path?: string): void => {
     file?.discard();
-    if (problem !== null || path === undefined) return done(problem);
-    disk.syncDirectory(dirname(path), (error) => done(error && systemErrorText(error), path));
+    if (problem !== null || path === undefined) return done(problemOf(problem));
+    disk.syncDirectory(dirname(path), (error) => done(problemOf(error), path));
   };
   const publish = (copy: TemporaryFile, index: number): void => {
     const other = namesakes.at(index);
     if (other === undefined)
       return copy.handle.sync((error) => {
         let path: string | undefined;
-        problem = error && systemErrorText(error);
+        problem = error;
         attempt(() => copy.replace((path = newPath())));
         end(path);
       });

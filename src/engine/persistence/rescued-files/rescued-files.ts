@@ -4,14 +4,14 @@
  * No file is written that would take the space of the server's own snapshots. Routine files (kinds.ts) are deleted at their limit, and when
  * the server or a newer file needs their space. Servers that share a directory share its files and their limits.
  */
-import { codeOf, isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { formatBytes } from '../../../base/text/format.js';
 import type { Server } from '../../server/server.js';
 import { followFreeSpace } from '../free-space.js';
 import { BacklogTailExport, type TailSource } from './backlog-tail-export.js';
 import { DatasetWriter } from './dataset-writer.js';
-import { endOfFile, writeExcerpt, type Excerpt, type Written } from './excerpt-writer.js';
+import { endOfFile, writeExcerpt, type Excerpt } from './excerpt-writer.js';
 import {
   listRescuedFiles,
   sizeOf,
@@ -21,11 +21,12 @@ import {
   type RescuedFile,
   type SaveReason,
 } from './kinds.js';
+import { isDiskFull, problemOf, type Written } from './save-problem.js';
 import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 
 /** Gets the reason why the data are in no file, or null. */
-type Done = (problem: string | null) => void;
+type Done = (problem: string | null, isDiskFull?: boolean) => void;
 type TailReason = keyof typeof TAIL_STEMS;
 
 /** The path of an excerpt is its stem, its number, and `-OFFSET.aof` if it has an offset. Without a number it gets the next one. */
@@ -78,19 +79,17 @@ export class RescuedFiles {
       if (path === undefined)
         return this.admitBeforeSync(reason, null, end, () => dataset.write(pathOf, end));
       // An earlier process may have ended before it synced the name.
-      server.platform.disk.syncDirectory(this.pathOf(''), (error) =>
-        end(error && systemErrorText(error), path),
-      );
+      server.platform.disk.syncDirectory(this.pathOf(''), (error) => end(problemOf(error), path));
     });
   }
 
   /** As {@link saveSnapshot}, for the end of the replication stream. @param offset the last offset before the writes to save */
   saveTail(reason: TailReason, source: TailSource, offset: number, done: Done): void {
     const tail = (this.tail = new BacklogTailExport(this.server, source));
-    const end = this.concluding("The master lacks this server's last writes.", (problem) => {
+    const end = this.concluding("The master lacks this server's last writes.", (...outcome) => {
       tail.close();
       this.tail = null;
-      done(problem);
+      done(...outcome);
     });
     const name = { stem: this.pathOf(TAIL_STEMS[reason]), offset };
     this.server.platform.timers.endOfTurn(() =>
@@ -137,7 +136,7 @@ export class RescuedFiles {
 
   /** Deletes all routine files if one of the server's own files has found the disk full. Returns whether there were any. */
   releaseAfter(error: unknown): boolean {
-    return isSystemError(error) && ['ENOSPC', 'EDQUOT'].includes(codeOf(error)) && this.release(Infinity);
+    return isDiskFull(error) && this.release(Infinity);
   }
 
   /** Reads the directories, and updates INFO. */
@@ -179,9 +178,10 @@ export class RescuedFiles {
         0,
       );
       if (freeBytes + routineBytes < neededBytes)
-        return refuse(
-          `the disk has ${formatBytes(freeBytes)} free, and the file and the server's own snapshots need ${formatBytes(neededBytes)}`,
-        );
+        return refuse({
+          text: `the disk has ${formatBytes(freeBytes)} free, and the file and the server's own snapshots need ${formatBytes(neededBytes)}`,
+          isDiskFull: true,
+        });
       this.release(neededBytes - freeBytes);
       write();
     });
@@ -207,7 +207,8 @@ export class RescuedFiles {
   /** The caller logs a failure, because it knows what follows. @param cause a sentence on the data that are discarded */
   private concluding(cause: string, done: Done): Written {
     return (problem, path) => {
-      if (problem !== null) return done(`The data cannot be saved in ${this.pathOf('')}: ${problem}`);
+      if (problem !== null)
+        return done(`The data cannot be saved in ${this.pathOf('')}: ${problem.text}`, problem.isDiskFull);
       if (path !== undefined) {
         this.server.log.warning(`${cause} They are kept in ${path}.`);
         this.applyLimit(path);

@@ -115,3 +115,18 @@ test('a server with a full disk logs that it cannot save the tail, and follows',
   expect(filesAfterDemotion(group)).toEqual([]);
   expect(group.linesOf('server-1').join('')).toMatch(/No space left on device.*discarded, as in Redis/);
 });
+
+test.each(['write', 'sync', 'rename'] as const)(
+  'a server whose disk fails to %s keeps the tail until it has saved it in a routine file',
+  (operation) => {
+    const group = failedOver([...SNAPSHOTS, 'repl-diskless-load swapdb'], ['INCR a']);
+    const repair = group.virtualWorld.host('server-1').disk.faults.add({ operation, code: 'EIO' });
+    demote(group);
+    group.advance(20_000);
+    expect(group.call('server-1', 'INFO', 'replication')).toContain('resync_blocked:cannot-save');
+    repair();
+    untilLinked(group);
+    expect(savedFiles(group)).toEqual([['rewound-writes-1', encoded('SELECT 0', 'INCR a')]]);
+    expect(group.call('server-1', 'INFO', 'replication')).not.toContain('cannot-save');
+  },
+);
