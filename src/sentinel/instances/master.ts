@@ -284,6 +284,22 @@ export class MonitoredMaster extends ServerInstance {
     return this.dataLoss.holders.size > 0;
   }
 
+  /** The running servers that have data which the monitored server has lost, so that it is no use to wait for that one. */
+  get lastCopies(): Replica[] {
+    if (!this.isEmptyReplica) return [...this.dataLoss.holders];
+    return [...this.replicas.values()].filter(
+      ({ suspected, isOutsider, dataGeneration }) => !suspected && !isOutsider && dataGeneration > 0,
+    );
+  }
+
+  /** The monitored server has come back as a replica without the group's data, as a new machine with the original configuration does. */
+  get isEmptyReplica(): boolean {
+    const { dataset, history } = this;
+    if (!this.watcher.hasGuards || this.identifiedSinceMs === null || dataset === null) return false;
+    const isEmpty = !dataset.isLoading && dataset.keyCount === 0;
+    return !dataset.isMaster && isEmpty && history.generationOf(dataset.histories) === 0;
+  }
+
   /** False while the server is in doubt and has another history, because it may then be unrelated. */
   get isOfGroup(): boolean {
     return !this.isInDoubt || this.history.generationOf(this.dataset?.histories ?? []) > 0;
@@ -412,7 +428,8 @@ export class MonitoredMaster extends ServerInstance {
       maxSilentMs: MAX_SILENT_PING_PERIODS * pingMs,
       maxInfoAgeMs: this.suspected ? MAX_SILENT_PING_PERIODS * pingMs : MAX_INFO_AGE_PERIODS * infoMs,
       // The data of these replicas are all that is left, however long their links have been down.
-      maxMasterLinkDownMs: this.hasLostData ? Infinity : MAX_LAG_FACTOR * this.downAfterMs + downForMs,
+      maxMasterLinkDownMs:
+        this.lastCopies.length > 0 ? Infinity : MAX_LAG_FACTOR * this.downAfterMs + downForMs,
       membersOnly: this.isDurable,
     };
   }

@@ -221,11 +221,11 @@ export class Replica extends ServerInstance {
 
   private historyProblem(acceptsLoss: boolean): string | null {
     const { verdict, master } = this;
-    const { holders } = master.dataLoss;
+    const { lastCopies } = master;
     // When the master has lost the data, a stale replica is better than none.
     const isLastCopy =
-      holders.has(this) &&
-      ![...holders].some((other) => other.verdict.kind === 'current' && other.priority !== 0);
+      lastCopies.includes(this) &&
+      !lastCopies.some((other) => other.verdict.kind === 'current' && other.priority !== 0);
     if (!('reason' in verdict) || mayPromote(verdict, acceptsLoss || isLastCopy)) return null;
     return this.isOutsider ? verdict.reason : `${verdict.reason} (${promotionOverride(master.name)})`;
   }
