@@ -4,6 +4,9 @@
  *
  * The moment may be that of another server, because a replica keeps the file of its master's snapshot. Keys
  * that expire are left out, because a master does not load expired ones.
+ *
+ * After `CONFIG SET appendonly` a server loads the newer of its files. So it may load its AOF instead of a snapshot from before the AOF was
+ * switched off.
  */
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -22,6 +25,11 @@ interface SaveRecord {
   isSuperseded?: boolean;
   /** Contents that reported saves have replaced. The server must not load them again. */
   readonly replaced: Set<string>;
+  /** Whether the AOF was on at the last turn, and when the latest snapshot began. */
+  isLogOn?: boolean;
+  wasLogOnAtSnapshot?: boolean;
+  /** The content of the latest file that has no write which the AOF lacks. */
+  olderThanLog?: string | null;
 }
 
 export function checkRecoveryFromSnapshot(scene: Scene): void {
@@ -73,25 +81,35 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
 
   scene.on('ending', (member, how) => {
     if (how === 'replacement') records.delete(member.name);
+    if (member.dataService !== null) followLog(member, member.dataService, false);
   });
+
+  scene.on('turn', (member, service) => followLog(member, service, service.server.config.values.appendonly));
 
   scene.on('snapshot', (member, service) => {
     const record = records.get(member.name);
     if (record === undefined) return;
     snapshotDigests.add(digestOfLasting(service.server.keyspace.databases));
+    record.wasLogOnAtSnapshot = service.server.config.values.appendonly;
     record.former = member.fileText(service.persistence.saving.path);
   });
 
   scene.on('started', (member) => {
     const service = member.dataService;
-    if (
-      service === null ||
-      !loaded.delete(member.name) ||
-      snapshotDigests.has(digestOfLasting(service.server.keyspace.databases))
-    )
+    const file = loaded.get(member.name);
+    if (service === null || !loaded.delete(member.name)) return;
+    if (service.persistence.aof.loaded.kind === 'loaded' && file === records.get(member.name)?.olderThanLog)
       return;
+    if (snapshotDigests.has(digestOfLasting(service.server.keyspace.databases))) return;
     scene.violate('recovery', `${member.name} restored a dataset that no server had when a snapshot began`);
   });
+
+  function followLog(member: SimulatedMember, { persistence }: DataService, isOn: boolean): void {
+    const record = records.get(member.name);
+    if (record === undefined) return;
+    if (record.isLogOn === true && !isOn) record.olderThanLog = member.fileText(persistence.saving.path);
+    record.isLogOn = isOn;
+  }
 
   function recordSave(member: SimulatedMember, { server, persistence }: DataService): void {
     const record = records.get(member.name);
@@ -107,6 +125,7 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     for (const old of [record.former, record.saved]) if (old !== null) record.replaced.add(old);
     record.replaced.delete(file);
     record.saved = file;
+    if (record.wasLogOnAtSnapshot === true) record.olderThanLog = file;
     record.isSuperseded = false;
   }
 }
