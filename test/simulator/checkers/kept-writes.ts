@@ -227,7 +227,7 @@ function kindOf(fileName: string): string | undefined {
   return SAVED_FILE.exec(fileName)?.[1];
 }
 
-function savedFilesOf({ name, host: { disk } }: SimulatedMember): string[] {
+export function savedFilesOf({ name, host: { disk } }: SimulatedMember): string[] {
   return disk.status(`/${name}`) === null
     ? []
     : disk.list(`/${name}`).filter((file) => SAVED_FILE.test(file));

@@ -5,11 +5,17 @@
  * The rule counts processes instead of servers. As in Redis, a replica that lost power counts until the master notices that its connection
  * is dead, and the restarted process counts as well.
  */
+import type { DataService } from '../../../src/instance/launch/data-server.js';
 import { processName } from '../run/histories.js';
 import type { Scene } from '../run/scene.js';
 
 export function checkWaitGuarantee(scene: Scene): void {
   const flushes = scene.plan.faults.some((fault) => fault.kind === 'command' && fault.args[0] === 'FLUSHALL');
+  /** These servers are no members of the world, but may become replicas of the group (unrelated-group.ts). */
+  const unrelated = new Map<string, DataService | null>();
+  scene.on('unrelated-group', ({ master, replica }) => {
+    for (const member of [master, replica]) unrelated.set(processName(member), member.dataService);
+  });
   scene.on('waited', (write, replicas) => {
     // A snapshot from after FLUSHALL covers the write, and does not have its key.
     const master = scene.dataServers.find(({ member }) => member.name === write.server)?.service;
@@ -18,6 +24,8 @@ export function checkWaitGuarantee(scene: Scene): void {
     for (const { member, service } of scene.dataServers) {
       if (service.server.keyspace.databases[0].exists(write.key)) holders.add(processName(member));
     }
+    for (const [name, service] of unrelated)
+      if (service?.server.keyspace.databases[0].exists(write.key) === true) holders.add(name);
     const others = [...holders].filter((name) => !name.startsWith(`${write.server} `));
     if (others.length >= replicas) return;
     const text = `WAIT reported ${replicas} replicas for ${write.key}; ${others.length} have had it`;
