@@ -80,6 +80,18 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
     expect(coverage.get('promotions')).toBe(1);
     expect(coverage.get('writes lost: asynchronous replication') ?? 0).toBeLessThan(20);
   },
+  'the successor of a stale former master comes back as an empty replica': (coverage) =>
+    expect(coverage.get('promotions')).toBe(2),
+  'a former master rejoins while its disk fails': (coverage, trace) => {
+    expect(trace).toMatch(/server-1 .*cannot be saved.*Input\/output error/);
+    expect(coverage.get('writes not in the group: saved in a file')).toBeGreaterThan(0);
+  },
+  'a master restarts after its AOF was switched off': (_, trace) =>
+    expect(trace).toMatch(/server-1 .*Loading the AOF .* although appendonly is no/),
+  "an unrelated master gets the master's address while the replicas are away": (coverage) => {
+    expect(coverage.get('unrelated masters taken for a restarted one')).toBe(1);
+    expect(coverage.get('promotions')).toBe(1);
+  },
   "an unrelated master gets a replica's address": (coverage) =>
     expect(coverage.get('unrelated groups at reused addresses')).toBe(1),
   'an operator orders a failover in a healthy group': (coverage) => {

@@ -5,6 +5,8 @@ import { RescuedFiles } from '../../../src/engine/persistence/rescued-files/resc
 import type { ServerFacts } from '../../../src/replication/dataset/server-facts.js';
 import { FailoverRunner } from '../../../src/sentinel/failover/failover-runner.js';
 import { DatasetHistoryChecks } from '../../../src/sentinel/history/dataset-history-checks.js';
+import { MasterDataLoss } from '../../../src/sentinel/history/master-data-loss.js';
+import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
 import { Replica } from '../../../src/sentinel/instances/replica.js';
 import { DECIDERS } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
@@ -13,7 +15,10 @@ import {
   clusterScenario,
   EMPTY_MASTER,
   emptyShardMasterScenario,
+  emptySuccessorScenario,
+  failingDiskScenario,
   isolatedMasterScenario,
+  mistakenMasterScenario,
   oldSnapshotScenario,
   plannedFailoverScenario,
   replicationScenario,
@@ -87,6 +92,18 @@ function migrationFromDeadMaster(seed: string): Plan {
   return clusterScenario(seed, faults, { replicas: [2, 1, 1], nodeTimeoutMs: 8000, persistence: 'none' });
 }
 
+/** An unrelated master gets the master's address while the replicas respond. Later an operator orders a failover. */
+function failoverAfterReuse(seed: string): Plan {
+  return sentinelScenario(
+    seed,
+    [
+      at(1000, 30_000, { kind: 'unrelated-group', target: 'server-1', stays: false }),
+      at(24_000, 0, { kind: 'manual-failover', target: 'sentinel-1', how: '' }),
+    ],
+    { downAfterMs: 10_000 },
+  );
+}
+
 testMutations([
   {
     name: 'a replica migrates away from a dead master',
@@ -145,6 +162,26 @@ testMutations([
     rules: ['kept-writes'],
   },
   {
+    name: 'a former master takes every failed save for a full disk',
+    apply: () =>
+      patch(
+        RescuedFiles,
+        'saveSnapshot',
+        (original) =>
+          function (this: RescuedFiles, reason, done) {
+            original.call(this, reason, (problem) => done(problem, true));
+          },
+      ),
+    plan: failingDiskScenario,
+    rules: ['kept-writes'],
+  },
+  {
+    name: 'sentinels wait for a master that has come back as an empty replica',
+    apply: () => patchGetter(MonitoredMaster, 'isEmptyReplica', () => false),
+    plan: emptySuccessorScenario,
+    rules: ['availability'],
+  },
+  {
     name: 'sentinels promote a stale former master',
     apply: () =>
       patchPrivate(
@@ -164,6 +201,26 @@ testMutations([
         patch(DatasetHistoryChecks, 'mayReconfigure', () => () => true),
       ),
     plan: reusedAddressScenario,
+    rules: ['unrelated-group'],
+  },
+  {
+    name: 'sentinels take an unrelated master for their own although its replicas have the data',
+    apply: () =>
+      patch(
+        MasterDataLoss,
+        'update',
+        (original) =>
+          function (this: MasterDataLoss<unknown>, facts) {
+            original.call(this, { ...facts, claimants: [] });
+          },
+      ),
+    plan: failoverAfterReuse,
+    rules: ['unrelated-group'],
+  },
+  {
+    name: 'an unrelated master that the sentinels have taken for their own does not save its keys',
+    apply: () => patch(RescuedFiles, 'saveSnapshot', () => (_reason, done) => done(null)),
+    plan: mistakenMasterScenario,
     rules: ['unrelated-group'],
   },
   {

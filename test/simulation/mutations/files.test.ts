@@ -2,6 +2,7 @@
 import { FailoverEligibility } from '../../../src/cluster/elections/failover-eligibility.js';
 import { RewriteScheduler } from '../../../src/engine/persistence/aof/rewrite-scheduler.js';
 import { DiscardedDatasetState } from '../../../src/engine/persistence/discarded-dataset-state.js';
+import { FileOrder } from '../../../src/engine/persistence/file-order.js';
 import { Saving } from '../../../src/engine/persistence/saving.js';
 import {
   TemporaryFile,
@@ -17,6 +18,7 @@ import {
   clusterScenario,
   replicationScenario,
   sentinelScenario,
+  switchedOffLogScenario,
 } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch, patchPrivate, type Patch } from './patch.js';
@@ -127,6 +129,21 @@ testMutations([
       ),
     plan: stoppedDuringSave,
     rules: ['clean-shutdown'],
+  },
+  {
+    name: 'a server loads an AOF that was switched off before its last save',
+    apply: () =>
+      patch(
+        FileOrder,
+        'chooseAtStart',
+        (choose) =>
+          function (this: FileOrder) {
+            choose.call(this);
+            return { loads: 'aof' };
+          },
+      ),
+    plan: (seed) => switchedOffLogScenario(seed, 5000),
+    rules: ['recovery'],
   },
   {
     name: 'a replica does not say that it has lost its dataset',

@@ -226,6 +226,37 @@ export function staleMasterScenario(seed: string): SentinelPlan {
   return sentinelScenario(seed, faults, { replicas: 1, upstreams: ['server-1'] });
 }
 
+/** The former master is told to follow its successor, but never reaches it. The successor's new machine replicates the former master. */
+export function emptySuccessorScenario(seed: string): SentinelPlan {
+  const faults = [
+    at(1000, 5000, { kind: 'kill', target: 'server-1' }),
+    at(1000, 20_000, { kind: 'partition', left: ['server-1'], right: ['server-2'] }),
+    at(17_000, 500, { kind: 'replacement', target: 'server-2' }),
+  ];
+  return sentinelScenario(seed, faults, { replicas: 1, upstreams: ['server-1'] });
+}
+
+/** The replicas are cut off while an unrelated master gets their master's address, and return within its first ten seconds. */
+export function mistakenMasterScenario(seed: string): SentinelPlan {
+  return sentinelScenario(seed, [
+    at(500, 8500, { kind: 'partition', left: ['server-2', 'server-3'], right: null }),
+    at(3000, 25_000, { kind: 'unrelated-group', target: 'server-1', stays: false }),
+  ]);
+}
+
+/** A master saves a snapshot at `saveAtMs`. Its AOF is switched off after 3 seconds, and it restarts after 6. */
+export function switchedOffLogScenario(seed: string, saveAtMs: number): ReplicationPlan {
+  const faults = [
+    at(saveAtMs, 0, { kind: 'command', target: 'server-1', args: ['SAVE'] }),
+    at(3000, 0, { kind: 'setting', name: 'appendonly', value: 'no', targets: ['server-1'], gapMs: 0 }),
+    at(6000, 100, { kind: 'kill', target: 'server-1' }),
+  ];
+  return replicationScenario(
+    seed,
+    faults.toSorted((a, b) => a.atMs - b.atMs),
+  );
+}
+
 export function reusedAddressScenario(seed: string): SentinelPlan {
   return sentinelScenario(seed, [
     at(1000, 25_000, { kind: 'unrelated-group', target: 'server-3', stays: false }),
@@ -255,6 +286,18 @@ export function abandonedSwitchoverScenario(seed: string): SentinelPlan {
     at(2500, 0, { kind: 'command', target: 'server-1', args: ['FAILOVER', 'ABORT'] }),
     at(8000, 4000, { kind: 'kill', target: 'server-1' }),
   ]);
+}
+
+/** A master acknowledges writes that its replicas miss. Its disk then fails, until after it has been replaced and has rejoined. */
+export function failingDiskScenario(seed: string): SentinelPlan {
+  return sentinelScenario(
+    seed,
+    [
+      at(2000, 4000, { kind: 'partition', left: ['server-1', 'client-1'], right: null }),
+      at(3000, 12_000, { kind: 'disk', target: 'server-1', operation: 'write', code: 'EIO' }),
+    ],
+    { persistence: 'aof-everysec' },
+  );
 }
 
 /** The master is cut off together with a client that continues to write to it. */
@@ -344,6 +387,28 @@ export const scenarios: readonly Scenario[] = [
     name: 'a stale former master is the only candidate',
     story: 'The sentinels do not promote it. They wait for its successor, which has all writes.',
     plan: staleMasterScenario('stale-master'),
+  },
+  {
+    name: 'the successor of a stale former master comes back as an empty replica',
+    story:
+      'The sentinels stop waiting for the successor, and promote the former master, which has the last copy.',
+    plan: emptySuccessorScenario('empty-successor'),
+  },
+  {
+    name: 'a former master rejoins while its disk fails',
+    story: 'It keeps the writes that the failover has discarded until it can save them.',
+    plan: failingDiskScenario('failing-disk'),
+  },
+  {
+    name: 'a master restarts after its AOF was switched off',
+    story: 'It loads the AOF, because that is newer than its snapshot.',
+    plan: switchedOffLogScenario('switched-off-log', 1000),
+  },
+  {
+    name: "an unrelated master gets the master's address while the replicas are away",
+    story:
+      'The sentinels take it for their restarted master, and replace it when the replicas return. It saves its keys.',
+    plan: mistakenMasterScenario('mistaken-master'),
   },
   {
     name: "an unrelated master gets a replica's address",
