@@ -82,6 +82,10 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
   },
   'the successor of a stale former master comes back as an empty replica': (coverage) =>
     expect(coverage.get('promotions')).toBe(2),
+  'an operator promotes a replica that has lost its dataset': (coverage, trace) => {
+    expect(trace).toMatch(/server-2 .*has lost its dataset[^]*server-2 .*MASTER MODE enabled/);
+    expect(coverage.get('writes not in the group: saved in a file')).toBeGreaterThan(0);
+  },
   'a former master rejoins while its disk fails': (coverage, trace) => {
     expect(trace).toMatch(/server-1 .*cannot be saved.*Input\/output error/);
     expect(coverage.get('writes not in the group: saved in a file')).toBeGreaterThan(0);

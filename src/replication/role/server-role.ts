@@ -229,6 +229,8 @@ export class ServerRole {
       history.keepBacklog();
     this.replicaRole = null;
     this.context.guard.asynchronous.onPromoted();
+    // A lost dataset continues no history, because replicas would then discard their copies without saving them.
+    if (server.persistenceStatus.isDatasetLost) history.forgetAll();
     this.acceptDataset();
     history.promote();
     const { replid, previous } = history.identity;

@@ -172,6 +172,11 @@ export class History {
     this.beginAfter(this.lineage);
   }
 
+  /** The dataset was discarded, so it has the writes of no history. */
+  forgetAll(): void {
+    this.beginAfter([]);
+  }
+
   /** A snapshot of the master is about to replace the dataset, so the backlog is useless. */
   dropBacklog(): void {
     this.stream.dropBacklog();

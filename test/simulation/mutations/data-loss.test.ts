@@ -3,6 +3,7 @@ import { ReplicaMigration } from '../../../src/cluster/membership/replica-migrat
 import { AsyncReplicaGuard } from '../../../src/replication/data-loss-guard/async-replica-guard.js';
 import { RescuedFiles } from '../../../src/engine/persistence/rescued-files/rescued-files.js';
 import type { ServerFacts } from '../../../src/replication/dataset/server-facts.js';
+import { History } from '../../../src/replication/stream/history.js';
 import { FailoverRunner } from '../../../src/sentinel/failover/failover-runner.js';
 import { DatasetHistoryChecks } from '../../../src/sentinel/history/dataset-history-checks.js';
 import { MasterDataLoss } from '../../../src/sentinel/history/master-data-loss.js';
@@ -21,6 +22,7 @@ import {
   mistakenMasterScenario,
   oldSnapshotScenario,
   plannedFailoverScenario,
+  promotedAfterFailedLoadScenario,
   replicationScenario,
   reusedAddressScenario,
   sentinelScenario,
@@ -173,6 +175,12 @@ testMutations([
           },
       ),
     plan: failingDiskScenario,
+    rules: ['kept-writes'],
+  },
+  {
+    name: 'a replica that has lost its dataset claims its history as a master',
+    apply: () => patch(History, 'forgetAll', () => () => undefined),
+    plan: promotedAfterFailedLoadScenario,
     rules: ['kept-writes'],
   },
   {

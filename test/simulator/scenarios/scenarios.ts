@@ -257,6 +257,13 @@ export function switchedOffLogScenario(seed: string, saveAtMs: number): Replicat
   );
 }
 
+export function promotedAfterFailedLoadScenario(seed: string): ReplicationPlan {
+  return replicationScenario(seed, [
+    at(2000, 3000, { kind: 'failed-load', target: 'server-2' }),
+    at(4000, 0, { kind: 'promotion', target: 'server-2' }),
+  ]);
+}
+
 export function reusedAddressScenario(seed: string): SentinelPlan {
   return sentinelScenario(seed, [
     at(1000, 25_000, { kind: 'unrelated-group', target: 'server-3', stays: false }),
@@ -393,6 +400,12 @@ export const scenarios: readonly Scenario[] = [
     story:
       'The sentinels stop waiting for the successor, and promote the former master, which has the last copy.',
     plan: emptySuccessorScenario('empty-successor'),
+  },
+  {
+    name: 'an operator promotes a replica that has lost its dataset',
+    story:
+      'It does not claim the history of that dataset, so the others save all their keys before they follow it.',
+    plan: promotedAfterFailedLoadScenario('promoted-after-failed-load'),
   },
   {
     name: 'a former master rejoins while its disk fails',
