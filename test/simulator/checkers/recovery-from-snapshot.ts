@@ -94,6 +94,11 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     record.former = member.fileText(service.persistence.saving.path);
   });
 
+  // A replica may synchronize with an unrelated master at its master's address. That server's keys never change.
+  scene.on('unrelated-group', ({ master: { dataService } }) => {
+    if (dataService !== null) snapshotDigests.add(digestOfLasting(dataService.server.keyspace.databases));
+  });
+
   scene.on('started', (member) => {
     const service = member.dataService;
     const file = loaded.get(member.name);
