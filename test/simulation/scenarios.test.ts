@@ -36,6 +36,12 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
     expect(coverage.get('writes lost: asynchronous replication')).toBeGreaterThan(0);
     expect(coverage.get('partial resyncs refused')).toBeGreaterThan(0);
   },
+  'a switchover prefers a zone whose replica lags': (coverage, trace) => {
+    const [, chosen, other] = /chooses .*offset (\d+), preferred zone; .*offset (\d+)/.exec(trace) ?? [];
+    expect(Number(chosen)).toBeLessThan(Number(other));
+    expect(coverage.get('promotions')).toBe(1);
+    expect(coverage.get('writes lost: asynchronous replication')).toBeUndefined();
+  },
   'the master dies during a coordinated switchover': (coverage, trace) => {
     expect(trace).toMatch(/sentinel-1 .*-failover-abort.*the master is down/);
     expect(coverage.get('promotions')).toBe(1);

@@ -3,6 +3,9 @@
  * stream, or if it has the group's data and the chosen one has those of another master. It must also be as eligible:
  * alive, with an INFO reply as fresh, with the same priority, not stale or foreign by the sentinel's verdict, and with a link
  * to the master that was not down for too long.
+ *
+ * In a switchover the master waits until the chosen replica has all data. The preferred zone then comes before the offset, and only a
+ * replica with a link to the master is eligible.
  */
 import { ALREADY_MASTER_REASON } from '../../../src/failover/sentinel/sentinel-leadership-types.js';
 import type { ReplicaFacts } from '../../../src/failover/replica-ranking.js';
@@ -30,13 +33,17 @@ export function checkBestReplica(scene: Scene): void {
     const candidates = [...master.replicas.values()].map((replica) => ({
       ...replica.facts(nowMs, master.settings.failoverTimeoutMs),
       origin: origins.get(replica.address.host),
+      isLinked: replica.masterLinkUp && replica.follows(master.address),
     }));
     const { maxMasterLinkDownMs } = master.eligibilityLimits(nowMs);
     const chosen = candidates.find(({ name }) => name === event.peer.name);
     if (chosen === undefined) return;
     const groupOrigin = origins.get(master.address.host);
+    const isSwitchover = master.leadership?.isMasterPaused === true;
     const isBetter = (other: (typeof candidates)[number]): boolean => {
       if (other.origin !== chosen.origin) return other.origin === groupOrigin;
+      if (isSwitchover && (!other.isLinked || (chosen.isInPreferredZone && !other.isInPreferredZone)))
+        return false;
       return other.dataGeneration === chosen.dataGeneration && other.offset > chosen.offset;
     };
     const better = candidates.find(

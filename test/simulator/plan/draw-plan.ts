@@ -166,11 +166,9 @@ function drawSentinelPlan(random: SeededRandom, seed: string): SentinelPlan {
     parallelSyncs: between(random, 1, 2),
   };
   const names = { servers: serverNames(servers.replicas), sentinels: numbered('sentinel', sentinels) };
+  const orders = names.sentinels.flatMap((target) => ['', 'COORDINATED'].map((how) => ({ target, how })));
   const extra: Extra = new Map([
-    [
-      'manual-failover',
-      (from) => ({ kind: 'manual-failover', target: oneOf(from, names.sentinels), how: '' }),
-    ],
+    ['manual-failover', (from) => ({ kind: 'manual-failover', ...oneOf(from, orders) })],
   ]);
   return { kind: 'sentinel', topology, ...drawConditions(random, seed, names, extra) };
 }

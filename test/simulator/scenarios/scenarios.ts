@@ -434,6 +434,24 @@ export const scenarios: readonly Scenario[] = [
     plan: plannedFailoverScenario('planned-failover'),
   },
   {
+    name: 'a switchover prefers a zone whose replica lags',
+    story: 'The master waits until that replica has caught up, so no write is lost.',
+    plan: {
+      ...sentinelScenario('lagging-zone', [
+        at(1000, 3000, {
+          kind: 'slow-link',
+          left: ['server-1'],
+          right: ['server-3'],
+          minMs: 200,
+          maxMs: 200,
+        }),
+        at(2000, 0, { kind: 'manual-failover', target: 'sentinel-1', how: 'COORDINATED' }),
+      ]),
+      hasGuards: true,
+      workload: { ...CONDITIONS.workload, waitShare: 0 },
+    },
+  },
+  {
     name: 'the master dies during a coordinated switchover',
     story: 'The switchover ends with ODOWN, and a failover follows without a wait for the failover timeout.',
     plan: deathInSwitchoverScenario('death-in-switchover'),
