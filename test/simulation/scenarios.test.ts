@@ -36,6 +36,12 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
     expect(coverage.get('writes lost: asynchronous replication')).toBeGreaterThan(0);
     expect(coverage.get('partial resyncs refused')).toBeGreaterThan(0);
   },
+  'a switchover prefers a zone whose replica lags': (coverage, trace) => {
+    const [, chosen, other] = /chooses .*offset (\d+), preferred zone; .*offset (\d+)/.exec(trace) ?? [];
+    expect(Number(chosen)).toBeLessThan(Number(other));
+    expect(coverage.get('promotions')).toBe(1);
+    expect(coverage.get('writes lost: asynchronous replication')).toBeUndefined();
+  },
   'the master dies during a coordinated switchover': (coverage, trace) => {
     expect(trace).toMatch(/sentinel-1 .*-failover-abort.*the master is down/);
     expect(coverage.get('promotions')).toBe(1);
@@ -79,6 +85,22 @@ const proofs: Readonly<Record<string, (coverage: RunOutcome['coverage'], trace: 
     expect(coverage.get('kills')).toBe(2);
     expect(coverage.get('promotions')).toBe(1);
     expect(coverage.get('writes lost: asynchronous replication') ?? 0).toBeLessThan(20);
+  },
+  'the successor of a stale former master comes back as an empty replica': (coverage) =>
+    expect(coverage.get('promotions')).toBe(2),
+  'an operator promotes a replica that has lost its dataset': (coverage, trace) => {
+    expect(trace).toMatch(/server-2 .*has lost its dataset[^]*server-2 .*MASTER MODE enabled/);
+    expect(coverage.get('writes not in the group: saved in a file')).toBeGreaterThan(0);
+  },
+  'a former master rejoins while its disk fails': (coverage, trace) => {
+    expect(trace).toMatch(/server-1 .*cannot be saved.*Input\/output error/);
+    expect(coverage.get('writes not in the group: saved in a file')).toBeGreaterThan(0);
+  },
+  'a master restarts after its AOF was switched off': (_, trace) =>
+    expect(trace).toMatch(/server-1 .*Loading the AOF .* although appendonly is no/),
+  "an unrelated master gets the master's address while the replicas are away": (coverage) => {
+    expect(coverage.get('unrelated masters taken for a restarted one')).toBe(1);
+    expect(coverage.get('promotions')).toBe(1);
   },
   "an unrelated master gets a replica's address": (coverage) =>
     expect(coverage.get('unrelated groups at reused addresses')).toBe(1),
