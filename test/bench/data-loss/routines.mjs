@@ -2,7 +2,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { WINDOW_MS } from '../../../src/failover/restart-window.js';
+import { WINDOW_MS } from '../../../dist/failover/restart-window.js';
 import {
   happens,
   isMaster,
