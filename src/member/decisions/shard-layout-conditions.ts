@@ -6,6 +6,7 @@ import {
   memoryDivisorOf,
   shardCountOf,
   shardName,
+  type NamedShard,
   type ShardedLayout,
 } from '../model/shard-layout.js';
 import { counted } from '../../base/text/format.js';
@@ -28,9 +29,16 @@ export function layoutConditions(groupView: GroupView, layout: Layout): MemberCo
 
 /**
  * Why a new member that replaces a lost machine is not ready; null if the next restart of another member is safe, or if waiting would
- * not help. A shard that is down needs its operator.
+ * not help. A shard that stays down needs its operator.
+ *
+ * @param staysDown whether a shard has not been writable for longer than a failover takes. One report is not enough, because the
+ *   membership change that replaces the lost server makes the shard look unwritable too.
  */
-export function replacementCondition(groupView: GroupView, layout: ShardedLayout): MemberCondition | null {
+export function replacementCondition(
+  groupView: GroupView,
+  layout: ShardedLayout,
+  staysDown: (shard: NamedShard, isWritable: boolean) => boolean,
+): MemberCondition | null {
   const { localMember, list, shards } = groupView;
   if (localMember.agreedNames !== undefined) return null;
   const isLost = (name: MemberName): boolean =>
@@ -39,10 +47,11 @@ export function replacementCondition(groupView: GroupView, layout: ShardedLayout
   // A member that is already in the layout replaces nobody, so the other members need the new list first.
   const replaced = layout.machines.includes(localMember.name) ? [] : machinesReplacedBy(localMember, layout);
   const isReplaceable = !layout.machines.some(isLost) || (replaced.length > 0 && replaced.every(isLost));
-  const shard = shards.find(
+  const awaited = shards.filter(
     ({ layoutEntry, isWritable }) =>
-      isWritable && layoutEntry !== undefined && hostsOf(layoutEntry).some(isLost),
+      layoutEntry !== undefined && hostsOf(layoutEntry).some(isLost) && !staysDown(layoutEntry, isWritable),
   );
+  const shard = awaited.at(0);
   if (shard?.layoutEntry === undefined || !isReplaceable) return null;
   return waiting(
     `${localMember.name} is not ready before ${lost.join(' and ')} ${lost.length === 1 ? 'is' : 'are'} replaced in ${shardName(shard.layoutEntry)}.`,

@@ -22,7 +22,7 @@ import {
 import type { MemberName } from '../model/member-list.js';
 import type { MemberCondition } from '../model/status-conditions.js';
 import type { Group } from '../model/status-report.js';
-import { HEAVY_WORK_TURN_MS, SETTLED_GROUP_MS } from '../timeouts.js';
+import { FAILOVER_MARGIN_MS, HEAVY_WORK_TURN_MS, SETTLED_GROUP_MS } from '../timeouts.js';
 import { Servers, type ServersContext, type ServersReport } from './servers.js';
 import { HEAVY_WORK, ShardServer } from './shard-server.js';
 import type { Supervisor } from './supervisor.js';
@@ -46,6 +46,8 @@ export class ShardServers extends Servers {
     this.context.log,
   );
   private readonly conditionTimer = new StatusConditionTimer<'healthy'>(this.context.schedule);
+  /** By the shard's name. */
+  private readonly outageTimer = new StatusConditionTimer<string>(this.context.schedule);
   private seededVersion = 0;
 
   constructor(context: ServersContext) {
@@ -77,7 +79,7 @@ export class ShardServers extends Servers {
   }
 
   protected supervise(groupView: GroupView): { isReady: boolean; conditions: readonly MemberCondition[] } {
-    const { repair, schedule } = this.context;
+    const { repair, schedule, settings } = this.context;
     const layout = shardedLayoutOf(groupView.group);
     invariant(layout !== null, 'a member with --shards has a sharded layout');
     if (layout.version !== this.seededVersion)
@@ -114,7 +116,9 @@ export class ShardServers extends Servers {
         ...server.memberConditions,
       ];
     });
-    const replacement = this.isReady ? null : replacementCondition(groupView, layout);
+    const staysDown = (shard: NamedShard, isWritable: boolean): boolean =>
+      this.outageTimer.hasHeld(shardName(shard), !isWritable, settings.downAfterMs + FAILOVER_MARGIN_MS);
+    const replacement = this.isReady ? null : replacementCondition(groupView, layout, staysDown);
     return {
       isReady: replacement === null && this.computeReadiness(groupView, servers),
       conditions: [...problems, ...conditions, ...(replacement === null ? [] : [replacement])],

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { SET_ASIDE_RETENTION_MS } from '../../../src/member/timeouts.js';
 import { hasExpired } from '../../../src/member/decisions/shard-removal.js';
 import { ShardDirectories } from '../../../src/member/directory/shard-directories.js';
+import { hostsIn } from '../../../src/member/model/shard-layout.js';
 import { DIRECTORY, processName, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, untilReady } from '../../support/served-calls.js';
 import {
@@ -220,6 +221,15 @@ test('the replacement of a lost machine is ready only when the next restart is s
     world.start(host, options);
     untilReady(world, [host]);
   }
+});
+
+test('a replacement also waits for the membership changes of the shards that it does not host', () => {
+  const four = { ...FIVE, members: FIVE.members.slice(0, 4), shardCount: 4 };
+  const world = formed(four);
+  world.loseDisk('d');
+  world.start('e', { ...four, members: ['a', 'b', 'c', 'e'] });
+  untilReady(world, ['e']);
+  expect(hostsIn(layoutAt(world, 'e'))).not.toContain('d:6379');
 });
 
 test('a new disk under a shorter list does not wait for a replacement that needs the other restarts', () => {
