@@ -1,4 +1,9 @@
-/** One connection of burst-client.ts. It sends pipelines with values of mixed sizes, and checks that each reply fits its command. */
+/**
+ * One connection of burst-client.ts. It sends pipelines with values of mixed sizes, and checks that each reply fits its command.
+ *
+ * If the master may lack room for a session, a script and the commands in flight before it may get the master's refusal
+ * (docs/reference/proxy.md).
+ */
 import type { HostAndPort } from '../../../src/client/address.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
@@ -18,6 +23,7 @@ const SMALL_VALUE_BYTES = 400;
 const OVERHEAD_BYTES = 300;
 /** The errors that any command can get. checkers/each-command-once.ts judges those of reads and writes. */
 const FAILURE = /^(?:EXECABORT|UNCONFIRMED|TRYAGAIN|MASTERDOWN|STALLED|MISCONF)$/;
+const REFUSAL = /^(?:NOREPLICAS|NOTLEADING|LOADING)$/;
 const CLOSED = new ReplyError('UNCONFIRMED The proxy has closed the connection.');
 const WATCH_FAILED = new ReplyError('EXECABORT EXEC has returned null.');
 
@@ -80,8 +86,8 @@ export class BurstConnection implements PacedLinkOwner {
   }
 
   onReply(reply: Reply): void {
+    const isFailure = reply instanceof ReplyError && (FAILURE.test(reply.code) || this.mayGetRefusal(reply));
     const pending = this.pending.shift();
-    const isFailure = reply instanceof ReplyError && FAILURE.test(reply.code);
     if (pending !== undefined && (isFailure || pending.step.fits?.(reply) === true))
       return pending.report?.(reply);
     const command = pending?.step.args.join(' ').slice(0, 80) ?? 'no command';
@@ -95,6 +101,11 @@ export class BurstConnection implements PacedLinkOwner {
     else if (this.mayExceedProxy) scene.emit('counted', 'connections closed at a limit of the proxy');
     else this.judgeClosing();
     for (const { report } of this.pending.splice(0)) report?.(CLOSED);
+  }
+
+  private mayGetRefusal({ code }: ReplyError): boolean {
+    const mayLackSession = keptBySessionBytes(this.owner.scene.plan) === 0;
+    return mayLackSession && REFUSAL.test(code) && this.pending.some(({ step }) => step.args[0] === 'EVAL');
   }
 
   private get mayExceedProxy(): boolean {
