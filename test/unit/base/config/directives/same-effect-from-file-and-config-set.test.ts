@@ -25,7 +25,7 @@ const CANDIDATES = [
   ...['yes', 'no', '1', '2', '11', '2000', '2mb', 'always', 'allkeys-lfu', 'allchannels', 'swapdb', 'valkey'],
   ...[
     'panic',
-    'fast',
+    'standard',
     'hostname',
     'nosave',
     'KEA',
