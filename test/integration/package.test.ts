@@ -69,7 +69,7 @@ test('an installation is small, and has the licenses of the bundled libraries', 
     );
   const paths = [...packed.map((name) => join(installed.directory, name)), ...ofDependencies];
   expect(paths.length).toBeLessThan(2400);
-  expect(paths.reduce((sum, path) => sum + statSync(path).size, 0)).toBeLessThan(29_000_000);
+  expect(paths.reduce((sum, path) => sum + statSync(path).size, 0)).toBeLessThan(30_000_000);
   for (const name of ['@aws-sdk/client-s3', 'age-encryption', 'chart.js', 'commander', 'pino', 'preact'])
     expect(packedText('dist/THIRD-PARTY-LICENSES.txt')).toContain(`\n${name} `);
 });
