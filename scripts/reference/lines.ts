@@ -61,7 +61,7 @@ export const LINES = {
       'what Redis would destroy stays in the group, or in a file; `no` turns all [guards](guards.md#guards) off, also in `sentinel.conf`',
     'replica-refuse-empty-master': 'accepted without effect; `data-loss-guards` has replaced it',
     'aof-checksum':
-      'each write has a [checksum](guards.md#repair-a-corrupt-aof), and a corrupt or truncated AOF is not served',
+      'each write has a [checksum](guards.md#repair-a-corrupt-aof), and an AOF that is corrupt or lacks synced writes is not served',
     'consistency-check-interval':
       'seconds between the [consistency checks](../troubleshooting.md#the-data-differ) of a durable group; 0: none; a day under `vedette serve`',
     'repl-backlog-follows-maxmemory':
