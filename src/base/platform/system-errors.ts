@@ -67,3 +67,7 @@ export function ignoringErrors(...codes: readonly string[]): (error: unknown) =>
 export function isConnectionReset(error: Error | null): boolean {
   return error !== null && 'code' in error && error.code === 'ECONNRESET';
 }
+
+export function isDiskFull(error: unknown): boolean {
+  return isSystemError(error) && ['ENOSPC', 'EDQUOT'].includes(codeOf(error));
+}

@@ -47,6 +47,7 @@ export function replacementCondition(
   // A member that is already in the layout replaces nobody, so the other members need the new list first.
   const replaced = layout.machines.includes(localMember.name) ? [] : machinesReplacedBy(localMember, layout);
   const isReplaceable = !layout.machines.some(isLost) || (replaced.length > 0 && replaced.every(isLost));
+  // The search does not stop at the first shard, because `staysDown` times the outage of each one.
   const awaited = shards.filter(
     ({ layoutEntry, isWritable }) =>
       layoutEntry !== undefined && hostsOf(layoutEntry).some(isLost) && !staysDown(layoutEntry, isWritable),

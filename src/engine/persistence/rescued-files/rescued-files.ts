@@ -4,7 +4,7 @@
  * No file is written that would take the space of the server's own snapshots. Routine files (kinds.ts) are deleted at their limit, and when
  * the server or a newer file needs their space. Servers that share a directory share its files and their limits.
  */
-import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import { isDiskFull, isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { formatBytes } from '../../../base/text/format.js';
 import type { Server } from '../../server/server.js';
@@ -21,7 +21,7 @@ import {
   type RescuedFile,
   type SaveReason,
 } from './kinds.js';
-import { isDiskFull, problemOf, type Written } from './save-problem.js';
+import { problemOf, type Written } from './save-problem.js';
 import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 

@@ -1,5 +1,5 @@
 /** Why data are not in a rescued file. A full disk differs from other errors, because only it excuses a routine file (kinds.ts). */
-import { codeOf, isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
+import { isDiskFull, systemErrorText } from '../../../base/platform/system-errors.js';
 
 export interface SaveProblem {
   readonly text: string;
@@ -11,8 +11,4 @@ export type Written = (problem: SaveProblem | null, path?: string) => void;
 
 export function problemOf(cause: Error | string | null): SaveProblem | null {
   return cause === null ? null : { text: systemErrorText(cause), isDiskFull: isDiskFull(cause) };
-}
-
-export function isDiskFull(error: unknown): boolean {
-  return isSystemError(error) && ['ENOSPC', 'EDQUOT'].includes(codeOf(error));
 }

@@ -67,10 +67,6 @@ export function isNode(state: ServerState): state is NodeState {
   return 'myself' in state;
 }
 
-export function modeOf({ info }: Pick<ServerState, 'info'>): string | undefined {
-  return serverModeIn(info);
-}
-
 /** A replica without a link to its master may lack any number of writes. */
 export function hasLink({ info }: ServerState): boolean {
   return info.get('master_link_status') === 'up';
@@ -87,7 +83,7 @@ function stateOf(
   address: HostAndPort,
   info: InfoFields,
 ): ServerState {
-  if (modeOf({ info }) === 'sentinel')
+  if (serverModeIn(info) === 'sentinel')
     throw sourceError(address, 'it is a sentinel. Specify it with --sentinel.');
   const [replid, offset] = [info.get('master_replid'), Number(info.get('master_repl_offset'))];
   const hasPosition = replid !== undefined && Number.isSafeInteger(offset);

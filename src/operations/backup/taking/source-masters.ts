@@ -1,4 +1,5 @@
 /** Reads the masters of a server, a Sentinel group or a cluster, wherever they are at the moment. */
+import { serverModeIn } from '../../../client/info.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { ClientPlatform } from '../../../client/connection.js';
 import type { Credentials } from '../../../client/credentials.js';
@@ -11,7 +12,7 @@ import type { SlotSet } from '../../../cluster/view/slots.js';
 import { BackupError } from '../errors.js';
 import type { SourceDescription } from '../format/types.js';
 import { NO_OWNER, ownersOf, unownedSlot } from '../slot-owners.js';
-import { hasLink, modeOf, readNode, readServer, type NodeState, type ServerState } from './server-state.js';
+import { hasLink, readNode, readServer, type NodeState, type ServerState } from './server-state.js';
 import { SourceConnections, sourceError } from './source-connections.js';
 
 /** A deployment to back up, and how to log in to its instances. */
@@ -87,7 +88,7 @@ class NamedServer {
 
   async read(): Promise<ServerState[]> {
     const named = await readServer(this.servers, this.address);
-    if (modeOf(named) === 'cluster')
+    if (serverModeIn(named.info) === 'cluster')
       throw sourceError(this.address, 'it is a cluster node. Specify it with --cluster.');
     if (named.isMaster) return [named];
     if (!hasLink(named))

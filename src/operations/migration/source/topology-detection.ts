@@ -6,12 +6,11 @@ import { bytesFromText } from '../../../base/resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import { parseClusterNodes } from '../../../client/cluster-nodes.js';
 import type { ClientPlatform } from '../../../client/connection.js';
-import { infoFields, type InfoFields } from '../../../client/info.js';
+import { infoFields, type InfoFields, serverModeIn } from '../../../client/info.js';
 import { fieldsOf } from '../../../client/reply.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
 import { REVISION_SECTION } from '../../../instance/administration/acl-and-config-origins.js';
 import { successesOf, findMasters, type Source } from '../../backup/taking/source-masters.js';
-import { modeOf } from '../../backup/taking/server-state.js';
 import { SourceConnections } from '../../backup/taking/source-connections.js';
 import { asMigrationError, refuse } from '../errors.js';
 import { MIN_MAJOR_VERSION, releaseOf } from './legacy-redis-versions.js';
@@ -55,7 +54,7 @@ export async function detectTopology(detection: Detection, address: HostAndPort)
       return sentinels.call(address, ['INFO']);
     });
     const info = infoFields(reply);
-    if (modeOf({ info }) === 'sentinel') return await groupOfSentinel(detection, address);
+    if (serverModeIn(info) === 'sentinel') return await groupOfSentinel(detection, address);
     if (releaseOf(info) < MIN_MAJOR_VERSION)
       refuse(`${formatAddress(address)} is older than Redis ${MIN_MAJOR_VERSION}.0. Upgrade it first.`);
     const [revision, nodes, subscribers] = await servers.pipeline(address, [
@@ -64,7 +63,7 @@ export async function detectTopology(detection: Detection, address: HostAndPort)
       ['PUBSUB', 'NUMSUB', HELLO_CHANNEL],
     ]);
     const mode =
-      modeOf({ info }) ?? (typeof nodes === 'string' && nodes.includes('myself') ? 'cluster' : undefined);
+      serverModeIn(info) ?? (typeof nodes === 'string' && nodes.includes('myself') ? 'cluster' : undefined);
     if (mode === 'cluster') {
       const others = parseClusterNodes(String(nodes)).flatMap((node) =>
         node.flags.has('myself') ? [] : (node.address ?? []),
@@ -118,7 +117,7 @@ export async function sentinelsAmong(
   const servers = new SourceConnections(platform, login.sentinelCredentials, login.timeoutMs);
   const attempts = addresses.map(async (address) => {
     const [reply] = await servers.pipeline(address, [['INFO', 'server']]);
-    return modeOf({ info: infoFields(reply) }) === 'sentinel' ? [address] : [];
+    return serverModeIn(infoFields(reply)) === 'sentinel' ? [address] : [];
   });
   return (await successesOf(attempts).finally(() => servers.close())).flat();
 }

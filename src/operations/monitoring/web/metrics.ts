@@ -239,7 +239,6 @@ function scrapeMember(
   add('instance_info', 1, {
     role: info.get('role') ?? '',
     redis_version: info.get('redis_version') ?? '',
-    // The second name is Valkey's.
     redis_mode: serverModeIn(info) ?? '',
   });
   const followed = { master_host: info.get('master_host') ?? '', master_port: info.get('master_port') ?? '' };

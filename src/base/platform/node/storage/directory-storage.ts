@@ -10,7 +10,7 @@ import {
   type ByteRange,
   type Storage,
 } from '../../backup-storage.js';
-import { codeOf, systemErrorText, ignoringErrors } from '../../system-errors.js';
+import { codeOf, isDiskFull, systemErrorText, ignoringErrors } from '../../system-errors.js';
 import { machineName } from '../machine.js';
 import { chownToOwnerOf } from '../file-ownership.js';
 
@@ -154,7 +154,7 @@ export class DirectoryStorage implements Storage {
   private failure(name: string, error: unknown): unknown {
     if ((error as NodeJS.ErrnoException).syscall === undefined) return error;
     return new StorageError(
-      ['ENOSPC', 'EDQUOT'].includes(codeOf(error)) ? 'full' : 'failed',
+      isDiskFull(error) ? 'full' : 'failed',
       `${this.pathOf(name)}: ${systemErrorText(error)}`,
     );
   }
