@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { outcomeReport } from '../simulator/report/outcome-report.js';
 import { run, type RunOutcome } from '../simulator/run/run.js';
 import { timelineLine } from '../simulator/report/timeline.js';
-import { scenarios } from '../simulator/scenarios/scenarios.js';
+import { scenarios } from '../simulator/scenarios/known-failures.js';
 
 // A run takes a second or two of CPU time. The long limit only protects against a busy machine.
 vi.setConfig({ testTimeout: 600_000 });

@@ -103,15 +103,14 @@ describe('a master that recovers after the first request for votes was lost', ()
   function recovered(voterDelay: string, isCutOffFromReplica: boolean): ClusterWorld {
     const cluster = ClusterWorld.of(3, 1, ['cluster-require-full-coverage no'], CONDITIONS);
     const { network } = cluster.virtualWorld;
-    for (const voter of ['m2', 'm3'])
-      cluster.call(voter, 'CONFIG', 'SET', 'cluster-election-delay', voterDelay);
+    for (const voter of VOTERS) cluster.call(voter, 'CONFIG', 'SET', 'cluster-election-delay', voterDelay);
     const { messenger } = cluster.cluster('r1-1')['components'];
     const requests = vi.spyOn(messenger, 'requestVotes').mockImplementation(() => undefined);
     cluster.isolate('m1');
     cluster.until(() => requests.mock.calls.length > 0);
     cluster.heal();
     if (isCutOffFromReplica) network.partition(['m1'], ['r1-1']);
-    const observers = isCutOffFromReplica ? ['m2', 'm3'] : ['r1-1'];
+    const observers = isCutOffFromReplica ? VOTERS : ['r1-1'];
     cluster.until(() => observers.every((name) => cluster.seen(name, 'm1').pingSentMs === 0));
     expect(cluster.seen('m2', 'm1').health).toBe('failed');
     requests.mockRestore();
