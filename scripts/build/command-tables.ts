@@ -53,6 +53,7 @@ async function serverCommands(): Promise<Command[]> {
     log: createLogger({ platform, level: 'warning', file: '', role: 'M', format: 'redis' }),
     lines: { users: [], renamedCommands: [], sentinel: [], annotations: [], warnings: [] },
     onRoleChange: () => undefined,
+    exit: () => undefined,
   });
   return [...server.commands.all()];
 }

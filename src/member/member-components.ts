@@ -81,8 +81,7 @@ export class MemberComponents {
     const { platform, network } = machine;
     this.log = machine.logOf('member');
     const schedule = (this.schedule = new ReconcileScheduler(platform, () => member.reconcile()));
-    this.memberDirectory = new MemberDirectory(platform, settings, this.log);
-    this.memberDirectory.onSaved = schedule.onEvent;
+    this.memberDirectory = new MemberDirectory(platform, settings, this.log, schedule.onEvent);
     this.addresses = new KnownAddresses(platform, join(settings.directory, MEMBER_DIRECTORY), settings);
     this.runId = platform.random.hex(40);
     this.users = new InternalUsers(platform.hash, () => this.memberDirectory.keyring);

@@ -210,7 +210,15 @@ export class SidecarProxy {
     const { machine, settings, self, logins } = this;
     const datasetId = (): string | null => this.keyring && datasetIdOf(machine.platform.hash, this.keyring);
     const proxy = settings.username === undefined ? given : { datasetId, ...given };
-    return createGroupProxy(machine, { ...settings, proxy }, self, logins, 'front', () => this.members);
+    return createGroupProxy(
+      machine,
+      { ...settings, proxy },
+      self,
+      logins,
+      'front',
+      this.schedule.onEvent,
+      () => this.members,
+    );
   }
 
   private createUsers(): InternalUsers {
@@ -225,7 +233,6 @@ export class SidecarProxy {
 
   private listen(): void {
     const fail = listenErrorHandler((error) => this.stop(error));
-    this.proxy.onRouteChange = this.schedule.onEvent;
     this.proxy.listen((error) => {
       if (error !== null) return fail(error);
       this.isListening = true;

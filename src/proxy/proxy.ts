@@ -42,7 +42,6 @@ export class Proxy {
   address: HostAndPort | null = null;
   replicaAddress: HostAndPort | null = null;
   isRefusing = false;
-  onRouteChange: (() => void) | null = null;
 
   private readonly context: ProxyContext & { forwarding: Forwarding | null };
   private readonly failureLog: FailureLog;
@@ -339,7 +338,7 @@ export class Proxy {
 
   private notifyClients(): void {
     for (const client of this.clients) client.onRouteChange();
-    this.onRouteChange?.();
+    this.context.settings.onRouteChange?.();
   }
 
   private finishIfEmpty(): void {

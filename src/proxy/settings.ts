@@ -80,6 +80,8 @@ export interface ProxySettings extends ProxyBasics {
   readonly isLoginExclusive?: boolean;
   /** The id of the only dataset that the proxy may serve now. A server that names another one in INFO is not used. */
   readonly datasetId?: () => string | null;
+  /** Called when a route may have gained, lost or changed its server. */
+  readonly onRouteChange?: () => void;
   /** While it has no clients, a cluster proxy only keeps its connections alive, because nothing depends on a current slot map. */
   readonly mayBeDormant?: boolean;
   /**

@@ -36,8 +36,19 @@ export interface SessionsPort extends RecordReader {
   onMessageRecord(request: Request): void;
 }
 
+/** The member of `vedette serve` that supervises this server. */
+export interface SupervisingMember {
+  /** The id of the group's dataset; null if the member has named none. */
+  readonly datasetId: string | null;
+  /** Called when this master is about to become a replica. */
+  beforeDemotion(): void;
+  /** Whether to defer a snapshot for a full resynchronization, because another server of the machine may be writing one. */
+  defersFullSync(): boolean;
+}
+
 export interface ReplicationPorts {
   cluster: ClusterNode | null;
   sessions: SessionsPort | null;
   migration: RecordReader | null;
+  administration: SupervisingMember | null;
 }

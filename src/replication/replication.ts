@@ -97,6 +97,7 @@ export class Replication {
       cluster: null,
       sessions: null,
       migration: null,
+      administration: null,
     });
     this.ports = this.portTable.ports;
     this.aof = persistence.aof;
@@ -146,6 +147,7 @@ export class Replication {
       failover: () => this.failover,
       guard: this.guard,
       clusterNode: () => this.ports.cluster,
+      beforeDemotion: () => this.ports.administration?.beforeDemotion(),
       onChange: dependencies.onRoleChange ?? (() => undefined),
       onDatasetEvent: (event) => {
         if (event === 'synchronized') {
@@ -180,6 +182,7 @@ export class Replication {
       source: persistence.replicaSnapshots,
       position: () => this.streamPosition,
       requestCheck: () => turnEnd.requestSnapshotCheck(),
+      isDeferred: () => this.ports.administration?.defersFullSync() === true,
       onOnline: () => {
         this.group.onSessionsChanged();
         turnEnd.signalProgress();
@@ -342,7 +345,7 @@ export class Replication {
   /** A self-managing group may depend on the paused server, so CLIENT PAUSE has a maximum duration there. */
   private get maxPauseMs(): number {
     const { config, mode, ports } = this.server;
-    const isManagedNode = mode === 'cluster' && ports.administration !== null;
+    const isManagedNode = mode === 'cluster' && ports.administration.policy.isSupervised;
     const timeoutMs = config.values[isManagedNode ? 'cluster-node-timeout' : 'durable-election-timeout'];
     return this.group.isEnabled && timeoutMs > 0 ? 2 * timeoutMs : Infinity;
   }
@@ -465,7 +468,11 @@ export class Replication {
 
   private installPorts(persistence: Persistence): void {
     const { server, history, translated, replicas, diskBacklog } = this;
+    const isDurable = (): boolean => server.config.isDurable;
     server.portTable.install('replication', {
+      reliesOnAof: isDurable,
+      restoresLostWrites: isDurable,
+      awaitsAcknowledgements: isDurable,
       memory: () =>
         replicationMemory(history, translated.history, replicas, diskBacklog.recorder.unrecordedBytes),
       exemptOutputBytes: (replica) => this.backpressure.exemptBytesOf(replica),
@@ -474,6 +481,7 @@ export class Replication {
       maxPauseMs: () => this.maxPauseMs,
       failoverChecks: () => groupChecks(server, this.group),
     });
+    persistence.locks.register('durable-group-file', isDurable);
     persistence.portTable.install('replication', {
       position: () => this.streamPosition,
       filePosition: () => this.streamPosition ?? this.serverRole.divergedPosition(),

@@ -1,11 +1,9 @@
 /** Makes a bare server follow the rules of one under `vedette serve`. */
-import type { Administration } from '../../src/engine/server/administration-hooks.js';
-import { MEMBER_PROCESS_BYTES } from '../../src/instance/administration/member-protocol.js';
+import { SELF_ADMINISTERED, type AdministrationPort } from '../../src/engine/server/administration-port.js';
+import { MEMBER_POLICY } from '../../src/instance/administration/member-policy.js';
 
-export const PASSIVE_MEMBER: Administration = {
+export const PASSIVE_MEMBER: AdministrationPort = {
+  ...SELF_ADMINISTERED,
+  policy: MEMBER_POLICY,
   isOpenToClients: true,
-  reservedBytes: MEMBER_PROCESS_BYTES,
-  intercept: () => false,
-  hides: () => false,
-  acknowledge: (_client, _kind, _names, writeReply) => writeReply(),
 };

@@ -88,6 +88,8 @@ export class ReplicatedServer {
   readonly replication: Replication;
   readonly migration: Migration;
   readonly logLines: string[] = [];
+  /** The last step of a shutdown. */
+  onExit: () => void = () => undefined;
   private readonly operator: MemoryConnection;
 
   constructor(
@@ -104,8 +106,7 @@ export class ReplicatedServer {
       if (problem !== null) throw new Error(`${name}: ${problem}`);
     }
     const log = createLogger({ platform, level: 'verbose', file: '', role: 'M', format: 'redis' });
-    this.server = new Server({ platform, config, log, mode: 'standalone' });
-    this.server.shutdown.exit = () => undefined;
+    this.server = new Server({ platform, config, log, mode: 'standalone', exit: () => this.onExit() });
     this.server.commands.register([...dataCommands, ...serverCommands]);
     this.persistence = new Persistence(this.server);
     this.migration = new Migration(this.server);

@@ -32,6 +32,9 @@ export class TestServer implements ServerUnderTest {
   readonly memoryFigures: MemoryFigures;
   readonly world: VirtualWorld;
 
+  /** The last step of a shutdown. */
+  onExit: () => void = () => undefined;
+
   /** @param directives values of the configuration, as in a file */
   constructor(directives: Readonly<Record<string, string>> = {}, surroundings: TestSurroundings = {}) {
     this.world = surroundings.world ?? new VirtualWorld({ seed: 1 });
@@ -50,8 +53,13 @@ export class TestServer implements ServerUnderTest {
       warning: write,
       isEnabled: () => true,
     };
-    this.server = new Server({ platform, config, log, mode: surroundings.mode ?? 'standalone' });
-    this.server.shutdown.exit = () => undefined;
+    this.server = new Server({
+      platform,
+      config,
+      log,
+      mode: surroundings.mode ?? 'standalone',
+      exit: () => this.onExit(),
+    });
     this.server.commands.register([...dataCommands, ...serverCommands]);
     addServerSections(this.server);
     this.server.propagation.addSink({

@@ -189,7 +189,7 @@ function reset(client: Client, args: readonly string[], { actions, server }: Sub
  * always obeyed.
  */
 function mayLeaveShard({ ports: { administration } }: Server, actions: ClusterActions): boolean {
-  return administration === null || actions.mayLeaveShard();
+  return !administration.policy.isSupervised || actions.mayLeaveShard();
 }
 
 /** A replica deletes its dataset, because the data belongs to its former master. */

@@ -8,7 +8,6 @@ import type { Request } from '../../base/resp/request.js';
 import { describeDenial } from '../server/acl/acl.js';
 import { hasBlanks } from '../server/acl/rule-tokens.js';
 import type { Selector } from '../server/acl/selector.js';
-import { acknowledgeChange } from '../server/administration-hooks.js';
 import type { Client } from '../server/clients/client.js';
 import {
   ACL_CATEGORIES,
@@ -53,7 +52,8 @@ function setUser(client: Client, request: Request): void {
   const [, , name, ...rules] = args;
   if (hasBlanks(name)) return client.reply.error("ERR Usernames can't contain spaces or null characters");
   const problem = client.server.acl.setUser(name, rules);
-  if (problem === null) acknowledgeChange(client, 'user', [name], () => client.reply.ok());
+  if (problem === null)
+    client.server.ports.administration.acknowledge(client, 'user', [name], () => client.reply.ok());
   else client.reply.error(problem);
 }
 
@@ -65,7 +65,7 @@ function deleteUsers(client: Client, request: Request): void {
   if (names.includes(acl.defaultUser.name))
     return client.reply.error("ERR The 'default' user cannot be removed");
   const count = acl.deleteUsers(names, client);
-  acknowledgeChange(client, 'user', names, () => client.reply.integer(count));
+  client.server.ports.administration.acknowledge(client, 'user', names, () => client.reply.integer(count));
 }
 
 function getUser(client: Client, request: Request): void {
@@ -173,8 +173,8 @@ function dryRun(client: Client, request: Request): void {
 
 function saveFile(client: Client): void {
   const { reply, server } = client;
-  // Tools send ACL SAVE after each change. A `vedette serve` group has already saved the change, so the reply is OK.
-  if (server.ports.administration !== null && server.mode !== 'sentinel') reply.ok();
+  // Tools send ACL SAVE after each change. If the supervisor has already saved the change, the reply is OK.
+  if (server.ports.administration.policy.savesUsers) reply.ok();
   else if (server.config.values.aclfile === '') reply.error(NO_ACL_FILE);
   else if (server.acl.saveFile()) reply.ok();
   else reply.error(SAVE_FAILED);

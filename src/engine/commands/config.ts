@@ -2,7 +2,6 @@
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { writeMapEntries } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
-import { acknowledgeChange } from '../server/administration-hooks.js';
 import type { Client } from '../server/clients/client.js';
 import { isLocal } from '../server/clients/clients.js';
 import { DeferredReply } from '../server/clients/deferred-reply.js';
@@ -16,7 +15,7 @@ function get(client: Client, request: Request): void {
   const { reply, server } = client;
   const found = server.config
     .get(request.texts(2))
-    .filter(([name]) => server.ports.administration?.hides(client, name) !== true);
+    .filter(([name]) => !server.ports.administration.hides(client, name));
   writeMapEntries(reply, found);
 }
 
@@ -53,7 +52,8 @@ function set(client: Client, request: Request): void {
     }
     if (client.closed) return;
     const wasBlocked = client.blocked !== null;
-    if (error === null) acknowledgeChange(client, 'setting', names, () => reply.ok());
+    if (error === null)
+      client.server.ports.administration.acknowledge(client, 'setting', names, () => reply.ok());
     else reply.error(error);
     if (wasBlocked) server.blocking.release(client);
   });
@@ -79,10 +79,10 @@ function rewriteFile(client: Client, force: boolean): void {
   const { reply, server } = client;
   const { config, configWriter, blocking } = server;
   if (config.filePath === null) return reply.error('ERR The server is running without a config file');
-  // Redis blocks during the rewrite. In a durable group that would delay the first acknowledgements after a failover.
-  const isDurable = config.isDurable;
+  // Redis blocks during the rewrite. Where writes wait for replicas, that would delay the first acknowledgements after a failover.
+  const avoidsStall = server.ports.replication.awaitsAcknowledgements();
   const mayWait = client.connection !== null && blocking.mayBlock(client);
-  if (!configWriter.isWriting && !(isDurable && mayWait)) {
+  if (!configWriter.isWriting && !(avoidsStall && mayWait)) {
     const problem = configWriter.rewriteSync(force);
     logRewrite(server, problem);
     replyToRewrite(client, problem);

@@ -36,11 +36,7 @@ function auth(client: Client, request: Request): void {
   client.hideArgument(1);
   if (args.length === 3) client.hideArgument(2);
   const { defaultUser } = client.server.acl;
-  if (
-    args.length === 2 &&
-    defaultUser.noPassword &&
-    client.server.ports.administration?.isOpenToClients !== true
-  )
+  if (args.length === 2 && defaultUser.noPassword && !client.server.ports.administration.isOpenToClients)
     return client.reply.error(NO_PASSWORD_CONFIGURED);
   const [username, password] = args.length === 2 ? [defaultUser.name, args[1]] : [args[1], args[2]];
   if (authenticate(client, username, password)) client.reply.ok();

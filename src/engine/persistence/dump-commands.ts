@@ -184,9 +184,9 @@ function restore(
   propagateRestore(client, request, entry, atMs !== null && !options.isAbsolute, snapshots.classicVersion);
 }
 
-/** Under `vedette serve`, importing a slot key by key evicts nothing. Other clusters evict, as Redis does. */
 function refusalOfMove({ server, isTrusted }: Client, request: Request, sizeBytes: number): string | null {
-  const isChecked = server.ports.administration !== null && !isTrusted && request.isWord(0, 'restore-asking');
+  const { refusesEvictingImports } = server.ports.administration.policy;
+  const isChecked = refusesEvictingImports && !isTrusted && request.isWord(0, 'restore-asking');
   return isChecked ? server.memory.refusalOfMovedKey(sizeBytes) : null;
 }
 

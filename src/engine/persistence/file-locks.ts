@@ -1,16 +1,19 @@
 /**
- * Keeps two servers from writing the same AOF or group file. These are replaced at times, so each lock is a second file beside them.
+ * Keeps two servers from writing the same AOF or state file. These are replaced at times, so each lock is a second file beside them.
  * Snapshots need no lock, because a rename puts each in place whole. So servers can share one, as in Redis.
  *
  * A server locks at its start what it is configured to write, and anything else before it first writes it. An orderly stop removes the
  * lock files, because Redis's image does not take over a directory that has unknown files.
  */
+import type { ConfigValues, DirectiveName } from '../../base/config/directives/index.js';
 import type { FileLock } from '../../base/platform/platform.js';
 import { textFromBytes } from '../../base/resp/ascii.js';
 import type { Server } from '../server/server.js';
 
-/** The directives that name the files. nodes.conf has its own lock (cluster/nodes-file/lock.ts). */
-export type LockedFile = 'appenddirname' | 'durable-group-file';
+/** The directive that names a file. nodes.conf has its own lock (cluster/nodes-file/lock.ts). */
+export type LockedFile = keyof {
+  [Name in DirectiveName as ConfigValues[Name] extends string ? Name : never]: Name;
+};
 
 export class FileInUseError extends Error {
   override readonly name = 'FileInUseError';
@@ -24,17 +27,21 @@ export function logLockName(directoryName: string, baseName: string): string {
 export class FileLocks {
   private readonly held = new Map<LockedFile, { readonly path: string; readonly lock: FileLock | null }>();
 
-  constructor(private readonly server: Pick<Server, 'config' | 'platform' | 'ports'>) {}
+  /** The files that this server may write, and whether it is configured to. */
+  private readonly files = new Map<LockedFile, () => boolean>();
+
+  constructor(private readonly server: Pick<Server, 'config' | 'platform' | 'ports'>) {
+    this.register('appenddirname', () => server.config.values.appendonly);
+  }
+
+  register(file: LockedFile, isWritten: () => boolean): void {
+    this.files.set(file, isWritten);
+  }
 
   /** Returns why the server must not start, or null. */
   acquireAtStart(): string | null {
-    const { values } = this.server.config;
-    const files: readonly (LockedFile | false)[] = [
-      values.appendonly && 'appenddirname',
-      this.server.config.isDurable && 'durable-group-file',
-    ];
-    for (const file of files) {
-      const problem = file === false ? null : this.tryAcquire(file);
+    for (const [file, isWritten] of this.files) {
+      const problem = isWritten() ? this.tryAcquire(file) : null;
       if (problem !== null) return problem;
     }
     return null;
@@ -72,7 +79,7 @@ export class FileLocks {
   releaseAll(): void {
     // A killed server leaves its lock files, and 0.7.0 has left one for the snapshot too.
     this.probe(this.absolute(`${this.server.config.values.dbfilename}.lock`), true);
-    for (const file of ['appenddirname', 'durable-group-file'] as const) {
+    for (const file of this.files.keys()) {
       if (this.held.has(file)) this.release(file);
       else this.probe(this.pathOf(file), true);
     }
@@ -87,10 +94,9 @@ export class FileLocks {
   }
 
   private lock(path: string): FileLock | 'taken' | 'unsupported' {
-    const { platform } = this.server;
-    const { administration } = this.server.ports;
-    // No lock is needed under `vedette serve`, because the member has locked its whole directory.
-    return (administration === null ? platform.disk.lockSync?.(path) : undefined) ?? 'unsupported';
+    const { platform, ports } = this.server;
+    if (ports.administration.policy.locksDirectory) return 'unsupported';
+    return platform.disk.lockSync?.(path) ?? 'unsupported';
   }
 
   private pathOf(file: LockedFile): string {

@@ -81,16 +81,17 @@ export class FileOrder {
     if (appendonly && (record === null || record.aof === 'on')) return configured;
     const snapshotId = record === null ? MISSING : this.#snapshotId();
     const newer = record === null ? 'unknown' : newerFile(record, snapshotId, this.#aofEnd());
-    // What a durable server may claim depends on its AOF, and a member gets missing writes from its group.
-    const isInGroup = server.config.isDurable || server.ports.administration !== null;
+    const { replication, administration } = server.ports;
+    // The AOF wins against a newer snapshot if other servers rely on it, or if the supervisor supplies the missing writes.
+    const prefersAof = replication.reliesOnAof() || administration.policy.repairsFiles;
     if (appendonly) {
       if (newer === 'aof' || newer === 'unknown') return configured;
-      if (isInGroup) aof.unloaded.setAsideSnapshot();
+      if (prefersAof) aof.unloaded.setAsideSnapshot();
       else if (newer === 'snapshot') return this.#chooseSnapshot();
       else if (this.#hasStartedAsMaster) return this.#refuse('may each have writes that the other lacks');
       return configured;
     }
-    if (record !== null && record.aof !== 'unloaded' && newer !== 'diverged' && !isInGroup) {
+    if (record !== null && record.aof !== 'unloaded' && newer !== 'diverged' && !prefersAof) {
       // The operator has switched off all persistence, so the AOF would return at every start.
       const keepsNothing = record.aof === 'off' && snapshotId === MISSING && save.length === 0;
       if (newer === 'aof' && !keepsNothing) return this.#chooseAof(record, snapshotId);

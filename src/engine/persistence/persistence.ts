@@ -112,10 +112,10 @@ export class Persistence {
     return !this.refusesWrites && !fsyncStall.isOverdue && (!config.values.appendonly || this.aof.isComplete);
   }
 
-  /** A member of a durable group always needs its replication position, to show which acknowledged writes it has. */
+  /** The position is always needed if other servers rely on the AOF, because it shows which acknowledged writes this server has. */
   private get resumesFromLog(): boolean {
     const { values } = this.server.config;
-    return values['aof-resume-replication'] || this.server.config.isDurable;
+    return values['aof-resume-replication'] || this.server.ports.replication.reliesOnAof();
   }
 
   /**
@@ -145,7 +145,7 @@ export class Persistence {
     const conflict = this.chooseStartFile();
     if (conflict !== null) return done(conflict, null);
     const { appendonly } = server.config.values;
-    const isOnlyCopy = appendonly && hasOnlyCopy(server) && server.ports.administration === null;
+    const isOnlyCopy = appendonly && hasOnlyCopy(server) && !server.ports.administration.policy.repairsFiles;
     const loss = isOnlyCopy ? aof.unloaded.lostManifestProblem : null;
     if (loss !== null) return done(loss, null);
     if (!appendonly) {
@@ -165,13 +165,14 @@ export class Persistence {
     }
   }
 
-  /** A member of `vedette serve` that follows another server, or is a cluster node, gets its data from its group. */
+  /** A replica or cluster node whose supervisor repairs its files gets its data from other servers instead. */
   private get beginsLogFromSnapshot(): boolean {
     const { config, role } = this.server;
     const { administration } = this.server.ports;
     const { unloaded } = this.aof;
     if (this.startFile?.loads === 'snapshot') return true;
-    if (administration !== null && (role === 'replica' || config.values['cluster-enabled'])) return false;
+    if (administration.policy.repairsFiles && (role === 'replica' || config.values['cluster-enabled']))
+      return false;
     return unloaded.isGuarded && !unloaded.hasAof && unloaded.hasSnapshot;
   }
 

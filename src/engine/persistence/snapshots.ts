@@ -139,8 +139,7 @@ export class Snapshots {
       position,
       isAofBase: purpose === 'base',
     });
-    const mark = server.ports.administration?.snapshotMark;
-    if (purpose === 'file' && mark !== undefined) aux.push(mark);
+    if (purpose === 'file') for (const mark of server.ports.administration.snapshotMarks) aux.push(mark);
     for (const [name, read] of this.auxFields) {
       const value = read();
       if (value !== '') aux.push([name, value]);

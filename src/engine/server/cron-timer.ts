@@ -1,8 +1,7 @@
 /**
- * Schedules the periodic work. A member's server runs it less often while no application uses the server, because waking up is most of an
+ * Schedules the periodic work. A supervised server runs it less often while no application uses the server, because waking up is most of an
  * idle server's cost.
  */
-import { HEARTBEAT_MS } from '../../failover/durable/timeouts.js';
 import type { Timer, Timers } from '../../base/platform/platform.js';
 
 /** Redis's `hz 10`. */
@@ -17,7 +16,8 @@ export class CronTimer {
   constructor(
     private readonly timers: Timers,
     private readonly work: () => void,
-    private readonly mayIdle: () => boolean,
+    /** {@link CRON_MS} while the server must not idle. */
+    private readonly idleIntervalMs: () => number,
   ) {}
 
   get isIdle(): boolean {
@@ -25,7 +25,7 @@ export class CronTimer {
   }
 
   get intervalMs(): number {
-    return this.isIdle ? HEARTBEAT_MS : CRON_MS;
+    return this.isIdle ? this.idleIntervalMs() : CRON_MS;
   }
 
   start(intervalMs = CRON_MS): void {
@@ -33,7 +33,7 @@ export class CronTimer {
     this.timer = this.timers.every(intervalMs, () => this.run());
   }
 
-  /** Called when a command has run, or the group has changed. */
+  /** Called when a command has run, or other work is expected. */
   recordActivity(): void {
     if (this.isIdle) this.start();
     this.unusedRuns = 0;
@@ -45,8 +45,9 @@ export class CronTimer {
   }
 
   private run(): void {
-    if (!this.mayIdle()) this.recordActivity();
-    else if (++this.unusedRuns === RUNS_BEFORE_IDLE) this.start(HEARTBEAT_MS);
+    const idleMs = this.idleIntervalMs();
+    if (idleMs === CRON_MS) this.recordActivity();
+    else if (++this.unusedRuns === RUNS_BEFORE_IDLE) this.start(idleMs);
     this.work();
   }
 }

@@ -1,7 +1,7 @@
 /** What the server core needs from the components above it (port-table.ts). */
 import type { Value } from '../../data/keyspace/value.js';
 import type { DryRun } from '../../failover/failover-checks.js';
-import type { Administration } from './administration-hooks.js';
+import { SELF_ADMINISTERED, type AdministrationPort } from './administration-port.js';
 import type { Client } from './clients/client.js';
 import type { ClusterMessaging } from './cluster-messaging.js';
 import type { SlotRules } from './dispatch/cluster-slot-rules.js';
@@ -44,6 +44,12 @@ export interface ReplicationMemory {
 }
 
 export interface ReplicationPort {
+  /** Whether other servers rely on the position in this server's AOF. It must then be known after a crash, with no gap before it. */
+  reliesOnAof(): boolean;
+  /** Whether other servers give back the writes that the files of this master have lost. */
+  restoresLostWrites(): boolean;
+  /** Whether replies to writes wait for other servers, so that a stall of the event loop delays their writes too. */
+  awaitsAcknowledgements(): boolean;
   memory(): ReplicationMemory;
   /** The part of a replica's output that does not count towards its limit. */
   exemptOutputBytes(replica: Client): number;
@@ -82,7 +88,7 @@ export interface ServerPorts {
   replication: ReplicationPort;
   cluster: ClusterPort | null;
   sessions: SessionsPort | null;
-  administration: Administration | null;
+  administration: AdministrationPort;
 }
 
 const NO_REPLICATION_MEMORY: ReplicationMemory = { backlogBytes: 0, beyondBacklogBytes: 0 };
@@ -92,6 +98,9 @@ export const ABSENT_PORTS: ServerPorts = {
   scripting: { functions: null, memory: () => NO_SCRIPT_MEMORY, bytes: () => 0 },
   keyTransfer: { cachedLinks: () => 0 },
   replication: {
+    reliesOnAof: () => false,
+    restoresLostWrites: () => false,
+    awaitsAcknowledgements: () => false,
     memory: () => NO_REPLICATION_MEMORY,
     exemptOutputBytes: () => 0,
     keepsExpiredKeys: () => false,
@@ -101,7 +110,7 @@ export const ABSENT_PORTS: ServerPorts = {
   },
   cluster: null,
   sessions: null,
-  administration: null,
+  administration: SELF_ADMINISTERED,
 };
 
 /** What a server without a dataset lacks. */

@@ -15,12 +15,11 @@ import type { Listener, Platform, Timer } from '../../base/platform/platform.js'
 import { SteadyClock } from '../../base/platform/steady-clock.js';
 import { ChunkPool } from '../../base/resp/output-buffer.js';
 import { Acl } from './acl/acl.js';
-import { DISK_ERROR_STATUS } from './administration-hooks.js';
 import { PreReplyHooks } from './pre-reply-hooks.js';
 import type { Client } from './clients/client.js';
 import { addressOf, Clients } from './clients/clients.js';
 import { RepliesAwaitingDurability } from './clients/replies-awaiting-durability.js';
-import { CronTimer } from './cron-timer.js';
+import { CRON_MS, CronTimer } from './cron-timer.js';
 import { CommandTable } from './dispatch/command-table.js';
 import type { Command, CommandHandler } from './dispatch/command.js';
 import { MultiplexedProxyLinks } from './clients/multiplexed-proxy-links.js';
@@ -67,6 +66,8 @@ export interface ServerDependencies {
   readonly config: ServerConfig;
   readonly log: Logger;
   readonly mode: 'standalone' | 'sentinel' | 'cluster';
+  /** The last step of a shutdown: ends the process, or only this server if the process has several. */
+  readonly exit: () => void;
 }
 
 /** Pause between two slices of active expiry while expired keys are left. Clients are served in it. */
@@ -252,14 +253,15 @@ export class Server {
         this.persistenceStatus.loading !== null ||
         this.persistenceStatus.isDatasetLost,
       name: this.mode === 'sentinel' ? 'Sentinel' : 'Redis',
+      exit: dependencies.exit,
     });
     this.shutdown.addParticipant({
       finish: (_options, done) => this.configWriter.whenIdle(() => done(true)),
     });
     this.clients = new Clients(this);
-    const mayIdle = (): boolean =>
-      this.clients.internalTraffic.isManaged && this.persistenceStatus.loading === null;
-    this.cronTimer = new CronTimer(this.platform.timers, () => this.cron(), mayIdle);
+    const idleIntervalMs = (): number =>
+      this.persistenceStatus.loading === null ? this.ports.administration.policy.idleCronMs : CRON_MS;
+    this.cronTimer = new CronTimer(this.platform.timers, () => this.cron(), idleIntervalMs);
     this.dispatcher = new Dispatcher(this);
     this.runQueue = new RunQueue(this, this.dispatcher.timing, () => this.finishTurn());
     this.suspension = new ScriptSuspension(this);
@@ -375,7 +377,7 @@ export class Server {
 
   /** Ends the process because a write or an fsync has failed. The caller has logged the reason. */
   exitAtDiskError(): void {
-    this.platform.processes.exit(this.ports.administration === null ? 1 : DISK_ERROR_STATUS);
+    this.platform.processes.exit(this.ports.administration.policy.diskErrorStatus);
   }
 
   discardTransaction(client: Client): void {
@@ -497,7 +499,7 @@ export class Server {
       this.cronPaused ||
       this.suspension.isActive ||
       this.ports.replication.keepsExpiredKeys();
-    const isHeld = this.isMigrating || this.ports.administration?.holdsExpiry === true;
+    const isHeld = this.isMigrating || this.ports.administration.holdsExpiry;
     if (standsStill || isHeld || this.isLoadingInPlace) return;
     const { clock, timers } = this.platform;
     const beganMs = clock.monotonicMs();

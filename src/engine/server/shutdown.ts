@@ -2,7 +2,7 @@
  * The shutdown of a server, by SHUTDOWN or by a signal.
  *
  * First it waits for components that need time (replicas that lag behind), with writes paused. Then each component does its final work,
- * such as saving, and may refuse. Then {@link Shutdown.exit} stops the server. Before that a shutdown can be aborted, and a refusal leaves
+ * such as saving, and may refuse. Then {@link ShutdownContext.exit} stops the server. Before that a shutdown can be aborted, and a refusal leaves
  * the server running as before.
  */
 import type { ShutdownOption } from '../../base/config/special-directive-types.js';
@@ -64,6 +64,7 @@ export interface ShutdownContext {
    */
   readonly mustWait: () => boolean;
   readonly name: 'Redis' | 'Sentinel';
+  readonly exit: () => void;
 }
 
 interface Running {
@@ -76,11 +77,6 @@ interface Running {
 }
 
 export class Shutdown {
-  /** Ends the process, or only this server if the process has several. */
-  exit: () => void = () => {
-    throw new Error('the launcher of this server has not said how it exits');
-  };
-
   private readonly participants: ShutdownParticipant[] = [];
   private running: Running | null = null;
   /** A shutdown by signal that begins with the next periodic work. */
@@ -203,7 +199,7 @@ export class Shutdown {
       const participant = this.participants[index];
       if (participant === undefined) {
         log.warning(`${name} is now ready to exit, bye bye...`);
-        this.exit();
+        this.context.exit();
         return;
       }
       if (participant.finish === undefined) {

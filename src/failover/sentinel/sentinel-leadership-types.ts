@@ -32,6 +32,10 @@ export interface ObservedReplica extends ReplicaFacts {
   readonly isProtected?: boolean;
 }
 
+/** `serving`: the last INFO shows a master that runs no FAILOVER. */
+export type MasterService =
+  { readonly kind: 'unconfirmed' } | { readonly kind: 'serving'; readonly requestedAtMs: number };
+
 export interface LeadershipFacts {
   /** False in TILT mode: no step begins, but results of earlier steps are recorded. */
   readonly acting: boolean;
@@ -47,8 +51,7 @@ export interface LeadershipFacts {
   /** This sentinel suspects the master, or the master's port refuses connections. */
   readonly isMasterDown: boolean;
   readonly masterSilentMs: number;
-  /** When the master's last INFO was requested, if it shows a master that runs no FAILOVER; otherwise -Infinity. */
-  readonly masterServingAtMs: number;
+  readonly masterService: MasterService;
   readonly downAfterMs: number;
   /** The replica that is the master already; null if there is none. */
   readonly successor: string | null;

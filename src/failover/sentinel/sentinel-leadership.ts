@@ -465,9 +465,10 @@ export class SentinelLeadership {
     actions: LeadershipAction[],
   ): void {
     const replica = facts.replicas.find(({ name }) => name === stage.replica);
+    const { masterService: service } = facts;
     if (replica !== undefined && replica.reportsMaster && replica.reportNumber > stage.sentAtReport)
       this.#record(stage.replica, nowMs, actions);
-    else if (this.isMasterPaused && facts.masterServingAtMs > stage.sinceMs)
+    else if (this.isMasterPaused && service.kind === 'serving' && service.requestedAtMs > stage.sinceMs)
       this.#abortRefused(GIVEN_UP, actions);
     else this.#abortIfPromotionFailed(replica, stage.sinceMs, nowMs, facts, actions);
   }

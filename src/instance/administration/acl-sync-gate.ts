@@ -56,7 +56,7 @@ export class AclSyncGate {
     this.release();
   }
 
-  /** As `Administration.intercept`, for a client that is not a member's component. */
+  /** As `AdministrationPort.intercept`, for a client that is not a member's component. */
   intercept(client: Client, command: Command, request: Request): string | boolean {
     if (client.transaction !== null && command.isQueued) return false;
     // The user default may still run commands that reveal no data, because `vedette status` must be able to query the servers of a broken

@@ -65,7 +65,7 @@ export class ConfigChangeBatches {
     };
   }
 
-  /** As `Administration.intercept`, for a command that changes the group. */
+  /** As `AdministrationPort.intercept`, for a command that changes the group. */
   intercept(client: Client, request: Request): string | boolean {
     const refusal = this.refused.get(client);
     this.refused.delete(client);

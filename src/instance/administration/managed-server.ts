@@ -28,12 +28,14 @@ import { directiveNameOf } from '../../base/config/server-config.js';
 import { parseJson } from '../../base/platform/json-schemas.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { Cluster } from '../../cluster/cluster.js';
+import type { SupervisingMember } from '../../replication/ports.js';
+import { MEMBER_POLICY } from './member-policy.js';
 import type { Replication } from '../../replication/replication.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import type { Request } from '../../base/resp/request.js';
 import { parseRanges } from '../../cluster/view/slot-ranges.js';
 import { SlotSet } from '../../cluster/view/slots.js';
-import type { Administration } from '../../engine/server/administration-hooks.js';
+import type { AdministrationPort } from '../../engine/server/administration-port.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import type { Server } from '../../engine/server/server.js';
@@ -60,7 +62,6 @@ import {
   type QuarantinedCall,
   type ServerStatus,
   BY_MEMBER_FIELD,
-  MEMBER_PROCESS_BYTES,
 } from './member-protocol.js';
 import { quarantineRefusal } from './command-quarantine.js';
 import { ReplicaConfigQuery } from './replica-config-query.js';
@@ -77,9 +78,9 @@ export function hasAdministeringMember(userLines: readonly ConfigLine[]): boolea
   );
 }
 
-export class ManagedServer implements Administration {
+export class ManagedServer implements AdministrationPort, SupervisingMember {
   readonly stateReporter: ServerStateReporter;
-  readonly reservedBytes = MEMBER_PROCESS_BYTES;
+  readonly policy = MEMBER_POLICY;
   isOpenToClients = false;
   private readonly probes: LinkProbes;
   private readonly dataset: ManagedDatasetIdentity;
@@ -114,6 +115,7 @@ export class ManagedServer implements Administration {
     this.probes = new LinkProbes(server);
     this.gate.close('start');
     server.portTable.install('administration', this);
+    replication.portTable.install('administration', this);
     this.dataset = new ManagedDatasetIdentity(server, replication);
     this.stateReporter = new ServerStateReporter(server, replication, this.channel, this.dataset, cluster);
     server.commands.registerUnlisted({
@@ -131,9 +133,9 @@ export class ManagedServer implements Administration {
     return this.dataset.state?.label.id ?? null;
   }
 
-  get snapshotMark(): [string, string] | undefined {
+  get snapshotMarks(): [string, string][] {
     const memberId = this.dataset.state?.memberId;
-    return memberId === undefined ? undefined : [BY_MEMBER_FIELD, memberId];
+    return memberId === undefined ? [] : [[BY_MEMBER_FIELD, memberId]];
   }
 
   /** MEMBER TELL and MEMBER CHANGES may change users and settings. */

@@ -43,12 +43,12 @@ export interface DataService extends Service {
 
 /** @throws {ClusterStartError} if the server is to be a cluster node and cannot start as one */
 export function composeDataServer(dependencies: ServiceDependencies): DataService {
-  const { platform, config, log, lines, onRoleChange } = dependencies;
+  const { platform, config, log, lines, onRoleChange, exit } = dependencies;
   const runningMode = config.values['cluster-enabled'] ? 'cluster' : 'standalone';
   const nodes = runningMode === 'cluster' ? openNodesFile(platform, config, log) : null;
   // The role in the cluster decides how the dataset is loaded, so it is set first.
   if (nodes !== null) config.assign('replicaof', masterAddress(nodes.view));
-  const server = new Server({ platform, config, log, mode: runningMode });
+  const server = new Server({ platform, config, log, mode: runningMode, exit });
   server.commands.register([...dataCommands, ...serverCommands]);
   registerConfigDebugging(server);
   addServerSections(server);

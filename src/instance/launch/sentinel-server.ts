@@ -32,8 +32,13 @@ const sharedCommands: readonly CommandSpec[] = [
 ];
 
 /** A server with the connections, users and subscriptions of a sentinel, which monitors nothing. */
-export function createSentinelCore({ platform, config, log }: Omit<ServerDependencies, 'mode'>): Server {
-  const server = new Server({ platform, config, log, mode: 'sentinel' });
+export function createSentinelCore({
+  platform,
+  config,
+  log,
+  exit,
+}: Omit<ServerDependencies, 'mode'>): Server {
+  const server = new Server({ platform, config, log, mode: 'sentinel', exit });
   server.commands.register(sharedCommands);
   addProcessSections(server);
   return server;
@@ -48,8 +53,9 @@ export function composeSentinelServer({
   config,
   log,
   lines,
+  exit,
 }: ServiceDependencies): SentinelService {
-  const server = createSentinelCore({ platform, config, log });
+  const server = createSentinelCore({ platform, config, log, exit });
   const sentinel = createSentinel({ server, lines: lines.sentinel, annotations: lines.annotations });
   server.acl.loadAtStart(lines.users);
   renameCommands(server, lines.renamedCommands);

@@ -17,6 +17,7 @@ export interface ServiceDependencies {
   /** The configuration lines that the server's components parse themselves. */
   readonly lines: OtherLines;
   readonly onRoleChange: (role: Role) => void;
+  readonly exit: () => void;
 }
 
 /** A composed server. It does not listen yet. */

@@ -25,7 +25,7 @@ export interface StartListener<Composed extends Service> {
 /** @throws the errors of the composer, for a configuration that one of the components refuses */
 export function startService<Composed extends Service>(
   compose: (dependencies: ServiceDependencies) => Composed,
-  dependencies: Omit<ServiceDependencies, 'onRoleChange'>,
+  dependencies: Omit<ServiceDependencies, 'onRoleChange' | 'exit'>,
   listener: StartListener<Composed>,
 ): void {
   const { platform, config, log } = dependencies;
@@ -39,8 +39,14 @@ export function startService<Composed extends Service>(
   );
   if (config.filePath !== null && memberDirectoryOf(config, platform.disk) !== null)
     platform.network.useAddressBook?.(addressBookOf(platform.disk, config.filePath));
-  const service = compose({ ...dependencies, onRoleChange });
-  const { clients, shutdown, tls } = service.server;
+  const exit = (): void => {
+    listeners.close();
+    service.release?.();
+    listener.onShutdown?.();
+    platform.processes.exit(0);
+  };
+  const service = compose({ ...dependencies, onRoleChange, exit });
+  const { clients, tls } = service.server;
   const listeners = new Listeners({
     network: platform.network,
     config,
@@ -49,12 +55,6 @@ export function startService<Composed extends Service>(
     tlsSettings: tls.forClients,
     admitsHandshake: clients.admitsHandshake,
   });
-  shutdown.exit = () => {
-    listeners.close();
-    service.release?.();
-    listener.onShutdown?.();
-    platform.processes.exit(0);
-  };
   listener.onComposed(service);
   if (!tls.start()) {
     listener.onFailure('Failed to configure TLS. Check logs for more info.');

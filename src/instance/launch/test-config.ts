@@ -165,7 +165,7 @@ function* componentProblems(
   });
   for (let lines = all; ;) {
     try {
-      compose({ platform, config, log, lines, onRoleChange: () => undefined });
+      compose({ platform, config, log, lines, onRoleChange: () => undefined, exit: () => undefined });
       return;
     } catch (error) {
       if (error instanceof ConfigFileError) {

@@ -51,7 +51,7 @@ export class MigrationTarget {
 
   constructor(
     private readonly server: Server,
-    replication: Replication,
+    private readonly replication: Replication,
     { snapshots }: Persistence,
   ) {
     this.gate = new ClosedTargetGate(server, () => this.refusalText);
@@ -126,13 +126,13 @@ export class MigrationTarget {
 
   /** A clone of the target must not forward its clients, because the source is in production. */
   private get isOwner(): boolean {
-    const datasetId = this.server.ports.administration?.datasetId ?? null;
+    const datasetId = this.replication.ports.administration?.datasetId ?? null;
     return datasetId === null || datasetId === this.record.owner;
   }
 
   private get isInherited(): boolean {
     const { config } = this.server;
-    const { administration } = this.server.ports;
+    const { administration } = this.replication.ports;
     return isInheritedRecord(
       this.record,
       administration?.datasetId ?? null,

@@ -44,9 +44,10 @@ export function startGroupProxy(
   settings: MemberSettings,
   group: Group,
   users: InternalUsers,
+  onRouteChange: () => void,
   onFailure: (error: ServeError) => void,
 ): Proxy {
-  const proxy = createGroupProxy(machine, settings, settings.self, users, 'member');
+  const proxy = createGroupProxy(machine, settings, settings.self, users, 'member', onRouteChange);
   if (isSharded(settings.list)) proxy.useCluster(clusterSeeds(settings.list, group));
   proxy.start(listenErrorHandler(onFailure));
   return proxy;
@@ -89,6 +90,7 @@ export function createGroupProxy(
   self: MemberName,
   users: ProxyLogins,
   owner: 'member' | 'front',
+  onRouteChange: () => void,
   members = (): readonly MemberName[] => list.names,
 ): Proxy {
   const username = textFromBytes(users.loginOf('proxy').username);
@@ -111,6 +113,7 @@ export function createGroupProxy(
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
       isMasterExternal: true,
+      onRouteChange,
       // The members' proxy password derives from the group's secret, so a successful login proves that a server belongs to the group.
       isLoginExclusive: aclUser === undefined,
       mayBeDormant: owner === 'member' && isSharded(list),

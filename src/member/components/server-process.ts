@@ -7,7 +7,7 @@ import { MEMBER_COMMAND, SERVER_IDLE } from '../../instance/administration/membe
 import type { Credentials } from '../../client/credentials.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { DISK_ERROR_STATUS } from '../../engine/server/administration-hooks.js';
+import { DISK_ERROR_STATUS } from '../../instance/administration/member-policy.js';
 import type { Logger } from '../../base/log/logger.js';
 import { progressIn } from '../model/load-and-sync-progress.js';
 import type { Timer } from '../../base/platform/platform.js';

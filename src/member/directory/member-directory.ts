@@ -76,7 +76,6 @@ const stateShape = v.object({
 export type MemberState = Shaped<typeof stateShape>;
 
 export class MemberDirectory extends ServerFiles {
-  onSaved: (() => void) | null = null;
   /** The state that is on disk. */
   state: MemberState;
   /** The state that is being written; null if there is none. */
@@ -97,6 +96,7 @@ export class MemberDirectory extends ServerFiles {
     private readonly platform: Platform,
     private readonly settings: MemberSettings,
     private readonly log: Logger,
+    private readonly onSaved: () => void,
   ) {
     super(platform.disk, settings);
     this.statePath = statePathIn(settings.directory);
@@ -161,7 +161,7 @@ export class MemberDirectory extends ServerFiles {
           this.state = next;
           this.pending = null;
           this.stateProblem = null;
-          this.onSaved?.();
+          this.onSaved();
           return onDone();
         }
         if (isFirst)

@@ -7,6 +7,8 @@ import { REDIS_VERSION } from '../../base/config/version.js';
 import { toEpoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/node-ids.js';
 import { firstSpareDescriptor } from '../../instance/launch/open-files-limit.js';
+import { SELF_ADMINISTERED } from '../../engine/server/administration-port.js';
+import { MEMBER_POLICY } from '../../instance/administration/member-policy.js';
 import { createSentinelCore } from '../../instance/launch/sentinel-server.js';
 import type { LogFields } from '../../base/log/logger.js';
 import type { Connection, Listener } from '../../base/platform/platform.js';
@@ -35,7 +37,6 @@ import { ExternalReplicas } from './external-replicas.js';
 import { MasterAddressQueries } from './master-address-queries.js';
 import { ReplicaRepointer } from './replica-repointer.js';
 import { SentinelModel, type MemberInstance, type Vote } from './sentinel-model.js';
-import { MEMBER_PROCESS_BYTES } from '../../instance/administration/member-protocol.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 
 const REASON = 'This member is cut off from its group, and cannot tell which server is the master';
@@ -73,7 +74,8 @@ export class SentinelPort {
     const options = sentinelPortLines(context.configurationInputs()).join('\n');
     const { users } = loadConfig(config, platform.disk, { path: null, standardInput: null, options });
     config.assign('maxclients', (context.settings.limits ?? UNLIMITED_PROCESS).sentinelClients);
-    const server = (this.server = createSentinelCore({ platform, config, log: context.log }));
+    const exit = (): void => this.close();
+    const server = (this.server = createSentinelCore({ platform, config, log: context.log, exit }));
     const events = this.createEvents();
     const external = (this.external = new ExternalReplicas(context, announcer.externalReplicas));
     const dependencies = {
@@ -96,17 +98,15 @@ export class SentinelPort {
     server.acl.loadAtStart(users);
     this.discoveryUsers = new DiscoveryUsers(context, server);
     server.portTable.install('administration', {
+      ...SELF_ADMINISTERED,
+      policy: { ...MEMBER_POLICY, savesUsers: false },
       isOpenToClients: context.settings.isOpenToClients === true,
-      reservedBytes: MEMBER_PROCESS_BYTES,
       intercept: (client, command, request) =>
         this.discoveryUsers.refusalFor(client, command) ??
         (group.isCutOff && !isInternalClient(client) ? cutOffRefusal(command) : null) ??
         (command.isAdmin && !isInternalClient(client) && (refusalOf(client, command, request) ?? false)),
-      hides: () => false,
-      acknowledge: (_client, _kind, _names, writeReply) => writeReply(),
     });
     server.clients.admission.firstSpareDescriptor = firstSpareDescriptor(platform.disk);
-    server.shutdown.exit = () => this.close();
     this.listen();
   }
 

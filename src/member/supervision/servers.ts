@@ -91,9 +91,9 @@ export abstract class Servers {
       settings,
       group,
       users,
+      onChange,
       proxyPortOf(settings.list) === 'proxy' ? warn : onFailure,
     );
-    this.proxy.onRouteChange = onChange;
   }
 
   /** A text that changes with each write and vote of the servers; null unless at least one server is doing its job. */

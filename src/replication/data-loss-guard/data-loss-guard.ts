@@ -35,7 +35,7 @@ export class DataLossGuard {
   get checksMaster(): boolean {
     const { server } = this.context;
     const { values } = server.config;
-    const isGrowingMember = server.ports.administration !== null && values['durable-name'] !== '';
+    const isGrowingMember = server.ports.administration.policy.isSupervised && values['durable-name'] !== '';
     return hasAsyncGuards(server) || (isGrowingMember && !server.config.isDurable);
   }
 
@@ -127,7 +127,7 @@ export class DataLossGuard {
   private get isManuallyDurable(): boolean {
     const { config } = this.context.server;
     const { administration } = this.context.server.ports;
-    return administration === null && config.isDurable;
+    return !administration.policy.isSupervised && config.isDurable;
   }
 
   /** A master stays in its group for as long as it keeps a backlog for replicas that are away. */

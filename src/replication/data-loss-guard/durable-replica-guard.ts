@@ -108,7 +108,8 @@ export class DurableReplicaGuard {
   private secure(reason: SaveReason): boolean {
     const { server, persistence, history, isDurable } = this.context;
     const { size, dirty: changeCount } = server.keyspace;
-    const isGuarded = server.ports.administration !== null || (isDurable() && history.term !== undefined);
+    const isGuarded =
+      server.ports.administration.policy.isSupervised || (isDurable() && history.term !== undefined);
     const isSecured = this.state.kind === 'secured' && this.state.changeCount === changeCount;
     if (!isGuarded || size === 0 || isSecured) return true;
     if (this.holdsLink) return false;

@@ -30,7 +30,7 @@ export function hasAsyncGuards({
   config,
   ports: { administration },
 }: Pick<Server, 'config' | 'ports'>): boolean {
-  return config.values['data-loss-guards'] && !config.isDurable && administration === null;
+  return config.values['data-loss-guards'] && !config.isDurable && !administration.policy.isSupervised;
 }
 
 export class LocalDataset {
@@ -48,7 +48,7 @@ export class LocalDataset {
     });
     auxFields.set(HISTORIES_FIELD, () => {
       const hasPosition = persistence.snapshots.streamPosition() !== null;
-      const isStored = hasAsyncGuards(server) || server.ports.administration !== null;
+      const isStored = hasAsyncGuards(server) || server.ports.administration.policy.isSupervised;
       return isStored ? formatHistories(history.lineage.slice(hasPosition ? 0 : 1)) : '';
     });
     auxFields.set(WRITES_END_FIELD, () => {

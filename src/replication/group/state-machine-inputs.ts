@@ -60,7 +60,7 @@ export function readFacts(
     term: sources.history.term,
     acknowledgedOffset: sources.acknowledgedOffset(),
     isEmpty: server.keyspace.size === 0,
-    changeCount: server.ports.administration === null ? server.keyspace.dirty : undefined,
+    changeCount: server.ports.administration.policy.isSupervised ? undefined : server.keyspace.dirty,
     address: {
       host: values['replica-announce-ip'] || localAddress.host,
       port: announcedReplicationPort(values),

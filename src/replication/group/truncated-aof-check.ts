@@ -33,9 +33,10 @@ export function checkLogLength(server: Server, { directory, watermark }: Aof): s
     if (loss === null) return null;
     const isOnlyCopy = hasOnlyCopy(server);
     // A disk that has lost writes can look like a restored copy, so a member leaves that decision to its operator.
-    const isRestoredCopy = loss.isRestoredCopy && server.ports.administration === null;
+    const { repairsFiles } = server.ports.administration.policy;
+    const isRestoredCopy = loss.isRestoredCopy && !repairsFiles;
     if (isOnlyCopy ? !loss.isAccepted && !isRestoredCopy : loss.isGap)
-      return server.ports.administration === null ? `${loss.text}. ${ACCEPT_ADVICE}` : loss.text;
+      return repairsFiles ? loss.text : `${loss.text}. ${ACCEPT_ADVICE}`;
     // The watermark is deleted last, so that a crash in between does not erase the evidence.
     giveUpClaim(server);
     disk.unlinkSync(directory.watermark.path);

@@ -49,6 +49,8 @@ export interface FullSyncContext {
   readonly position: () => StreamPosition | null;
   /** Schedules a call of {@link FullSync.check} for the end of this turn. */
   readonly requestCheck: () => void;
+  /** Whether a snapshot for the members of a durable group must wait for its turn on this machine. */
+  readonly isDeferred: () => boolean;
   readonly onOnline: () => void;
 }
 
@@ -109,7 +111,7 @@ export class FullSync {
       (values['repl-diskless-sync'] || !isForFile) && group.every(({ options }) => options.supportsEof);
     if (toSockets && values['repl-diskless-sync'] && this.isPostponed(group)) return;
     const isForMembers = [...waiting.keys()].every(({ options }) => options.memberId !== null);
-    if (isForMembers && this.context.server.ports.administration?.defersFullSync?.() === true) return;
+    if (isForMembers && this.context.isDeferred()) return;
     this.delay?.cancel();
     this.delay = null;
     this.begin(group, plan, toSockets);

@@ -189,12 +189,12 @@ export class DiskLoad implements SnapshotLoad {
     const { saving } = this.context.persistence;
     const { path } = saving;
     // In a member's directory it may be an operator's file, unless this process has saved it.
-    if (administration !== null && persistenceStatus.saves === 0) return;
+    if (administration.policy.isSupervised && persistenceStatus.saves === 0) return;
     if (config.values.save.length > 0) return saving.schedule();
     try {
       if (platform.disk.statusSync(path)?.isFile !== true) return;
       // Another server may share the file, and have no other.
-      if (administration === null) saving.schedule();
+      if (!administration.policy.isSupervised) saving.schedule();
       else platform.disk.unlinkSync(path);
     } catch (error) {
       log.warning(`Can't remove the outdated ${path}: ${systemErrorText(error)}`);

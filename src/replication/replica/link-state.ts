@@ -1,8 +1,16 @@
-/** The states of a replica's link to its master, and what each one holds. */
+/** The states of a replica's link to its master, what each one holds, and how long it may be silent. */
 import type { Connection, Timer } from '../../base/platform/platform.js';
 import type { Handshake } from './handshake.js';
 import type { SnapshotTransfer } from './snapshot-transfer.js';
 import type { StreamApplier } from './stream-applier.js';
+
+/**
+ * The silence after which a handshake or a transfer is considered dead. A master sends at least a newline each second before a snapshot,
+ * and a large value may interrupt the snapshot for longer.
+ */
+const DEAD_HANDSHAKE_MS = 2000;
+const DEAD_TRANSFER_MS = 10_000;
+const DEAD_TLS_HANDSHAKE_MS = 8000;
 
 export type LinkState =
   | { readonly kind: 'waiting'; readonly timer: Timer | null }
@@ -40,6 +48,14 @@ export const STATE_NAMES = {
   connected: 'connected',
   closed: 'none',
 } as const;
+
+export function hasStalled(state: LinkState, silentMs: number): boolean {
+  if (state.kind === 'transfer') return !state.transfer.isLoading && silentMs > DEAD_TRANSFER_MS;
+  // TLS gets longer, because a master that is short of CPU time would never complete a handshake that begins again and again.
+  if (state.kind === 'connecting' && state.connection.isTls && state.connection.remoteAddress !== '')
+    return silentMs > DEAD_TLS_HANDSHAKE_MS;
+  return state.kind !== 'waiting' && silentMs > DEAD_HANDSHAKE_MS;
+}
 
 export function release(state: LinkState): void {
   switch (state.kind) {

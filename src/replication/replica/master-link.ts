@@ -23,7 +23,7 @@ import { Acknowledger, type AcknowledgingMember } from './acknowledger.js';
 import { ConnectionAttempts } from './connection-attempts.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
 import { LinkHandler } from './link-handler.js';
-import { release, STATE_NAMES, type LinkState, type StreamState } from './link-state.js';
+import { hasStalled, release, STATE_NAMES, type LinkState, type StreamState } from './link-state.js';
 import { QUICK_RETRY_MS } from './retry-schedule.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { SnapshotTransfer, type AnnouncedPosition, type TransferProgress } from './snapshot-transfer.js';
@@ -38,13 +38,6 @@ type ServerParts = Pick<
 /** The peer is not a Redis server if a line of the handshake is longer than this. */
 const MAX_LINE_BYTES = 64 * 1024;
 const LF = 10;
-/**
- * The silence after which a handshake or a transfer is considered dead. A master sends at least a newline each second before a snapshot,
- * and a large value may interrupt the snapshot for longer.
- */
-const DEAD_HANDSHAKE_MS = 2000;
-const DEAD_TRANSFER_MS = 10_000;
-const DEAD_TLS_HANDSHAKE_MS = 8000;
 const KEEPALIVE = Buffer.from('\n', 'latin1');
 const LEGACY_SYNC = Buffer.from('SYNC\r\n', 'latin1');
 
@@ -303,15 +296,9 @@ export class MasterLink {
     if (this.state.kind === 'connected' && this.state.applier === applier) this.disconnect(null);
   }
 
-  /** Whether a handshake or transfer has been silent for too long. Only the stream of an idle master may be silent for so long. */
+  /** The master's stream never counts as dead here, because that of an idle master may be silent for long. */
   private get isDead(): boolean {
-    const { state } = this;
-    const silentMs = this.server.steadyClock.nowMs() - this.lastIoMs;
-    if (state.kind === 'transfer') return !state.transfer.isLoading && silentMs > DEAD_TRANSFER_MS;
-    // A master that is short of CPU time would never complete a TLS handshake that begins again and again.
-    if (state.kind === 'connecting' && state.connection.isTls && state.connection.remoteAddress !== '')
-      return silentMs > DEAD_TLS_HANDSHAKE_MS;
-    return !this.isUp && state.kind !== 'waiting' && silentMs > DEAD_HANDSHAKE_MS;
+    return !this.isUp && hasStalled(this.state, this.server.steadyClock.nowMs() - this.lastIoMs);
   }
 
   private connect(): void {

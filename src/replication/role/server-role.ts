@@ -46,7 +46,6 @@ export type DatasetDefect = 'lost' | 'missing' | 'partial' | 'unsynchronised';
  */
 const REJOIN_TIMEOUT_MS = 10_000;
 
-/** This server as a node of a cluster, where an address may lead to another node than the master. */
 export interface ServerRoleContext {
   readonly server: Server;
   readonly persistence: Persistence;
@@ -58,6 +57,7 @@ export interface ServerRoleContext {
   readonly guard: DataLossGuard;
   readonly clusterNode: () => ClusterNode | null;
   /** Called after every change of role, and at start if the server is a replica. */
+  readonly beforeDemotion: () => void;
   readonly onChange: (role: 'master' | 'replica') => void;
   readonly onDatasetEvent: (event: DatasetEvent) => void;
 }
@@ -172,7 +172,7 @@ export class ServerRole {
     const group = this.context.group();
     const wasMaster = this.replicaRole === null;
     if (wasMaster) {
-      server.ports.administration?.beforeDemotion?.();
+      this.context.beforeDemotion();
       server.log.notice(
         'Before turning into a replica, using my own master parameters to synthesize a cached master: ' +
           'I may be able to synchronize with the new master with just a partial transfer.',

@@ -140,7 +140,7 @@ export function leadershipFacts(
       master.isDurable && !link.isUp && nowMs - (link.pingPendingSinceMs ?? nowMs) >= RECONNECTION_MS,
     isMasterDown: master.suspected || link.refusals.hasBegun,
     masterSilentMs: nowMs - (link.pingPendingSinceMs ?? nowMs),
-    masterServingAtMs: master.servingAtMs,
+    masterService: master.service,
     downAfterMs: master.downAfterMs,
     successor: master.successor?.name ?? null,
     // The new master of a durable group acknowledges nothing until it has as many replicas as a write needs.

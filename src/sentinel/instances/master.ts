@@ -11,6 +11,7 @@ import {
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
 import type { Election } from '../../failover/sentinel/election.js';
 import type { NodeId } from '../../failover/node-ids.js';
+import type { MasterService } from '../../failover/sentinel/sentinel-leadership-types.js';
 import type { SentinelLeadership } from '../../failover/sentinel/sentinel-leadership.js';
 import type { EligibilityLimits } from '../../failover/replica-ranking.js';
 import { isAddress, sameAddress, type InstanceAddress } from './address.js';
@@ -70,8 +71,7 @@ export class MonitoredMaster extends ServerInstance {
   readonly election: Election;
   /** The failover that this sentinel leads; null without one. */
   leadership: SentinelLeadership | null = null;
-  /** When the last INFO was requested, if it shows a master that runs no FAILOVER; otherwise -Infinity. */
-  servingAtMs = -Infinity;
+  service: MasterService = { kind: 'unconfirmed' };
   /** Since when the master has reported a durable group that is too small to acknowledge writes. */
   private unformedSinceMs: number | null = null;
   /** The master that this server last reported; null if it reported the role master. */
@@ -360,7 +360,8 @@ export class MonitoredMaster extends ServerInstance {
   applyInfo(report: InfoReport, text: string, requestedAtMs: number, nowMs: number): void {
     this.applyCommonInfo(report, text, requestedAtMs, nowMs);
     this.priority = report.priority;
-    this.servingAtMs = report.role === 'master' && !report.isSwitchingOver ? requestedAtMs : -Infinity;
+    const isServing = report.role === 'master' && !report.isSwitchingOver;
+    this.service = isServing ? { kind: 'serving', requestedAtMs } : { kind: 'unconfirmed' };
     const isUnformed = report.durable !== null && !isFormed(report.durable);
     this.unformedSinceMs = isUnformed ? (this.unformedSinceMs ?? nowMs) : null;
     const { masterHost: host, masterPort: port } = report;

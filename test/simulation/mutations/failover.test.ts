@@ -202,7 +202,7 @@ testMutations([
   },
   {
     name: 'a switchover goes on when its master has given up FAILOVER',
-    apply: () => withLeadershipFacts({ masterServingAtMs: -Infinity }),
+    apply: () => withLeadershipFacts({ masterService: { kind: 'unconfirmed' } }),
     plan: abandonedSwitchoverScenario,
     rules: ['stuck-switchover'],
   },

@@ -279,11 +279,11 @@ export class AofAppender implements PropagationSink {
   }
 
   /**
-   * Whether writing must wait for an earlier file to become durable. A gap between two files would not show in the position after it, and a
-   * durable group relies on that position.
+   * Whether writing must wait for an earlier file to become durable. A gap between two files would not show in the position after it, on
+   * which other servers rely.
    */
   private get awaitsEarlierFile(): boolean {
-    return this.earlierFiles.length > 0 && this.server.config.isDurable;
+    return this.earlierFiles.length > 0 && this.server.ports.replication.reliesOnAof();
   }
 
   /** Whether writing is postponed because a running fsync would block the write, and with it all clients. */
@@ -293,7 +293,7 @@ export class AofAppender implements PropagationSink {
     if (this.awaitsEarlierFile) return true;
     if (policy === 'no') return false;
     if (policy === 'always' || server.heldReplies.awaitsAof) return true;
-    if (server.config.isDurable) return false;
+    if (server.ports.replication.awaitsAcknowledgements()) return false;
     const nowMs = server.platform.clock.monotonicMs();
     if (this.postponedSinceMs < 0) this.postponedSinceMs = nowMs;
     if (nowMs - this.postponedSinceMs < MAX_POSTPONEMENT_MS) return true;

@@ -156,8 +156,8 @@ export class AofLoad {
     }
     // A rewrite opens the next increment before the last one is complete, so empty files may follow an incomplete one.
     const isLast = this.files.slice(index + 1).every((later) => directory.sizeOf(later.name) === 0);
-    // As in Redis, the next start would load the truncated file and the later ones. A durable group would rely on that dataset.
-    if (!isLast && config.isDurable) return this.fail(NOT_LAST);
+    // As in Redis, the next start would load the truncated file and the later ones. Other servers must not rely on that dataset.
+    if (!isLast && server.ports.replication.reliesOnAof()) return this.fail(NOT_LAST);
     const blocker = this.truncationBlocker(this.files[index], torn.completeBytes);
     if (blocker !== null) return this.fail(blocker);
     this.wasTruncated = true;
@@ -166,13 +166,13 @@ export class AofLoad {
   }
 
   /**
-   * Saves a copy of the incomplete end before it is truncated. A durable group has other replicas. A torn write is often due to a full
+   * Saves a copy of the incomplete end before it is truncated, unless other servers have it. A torn write is often due to a full
    * disk, so with checksums the start does not depend on that copy.
    */
   private keepEnd(name: string, offset: number, next: () => void): void {
     const { server, directory } = this.context;
     const { log, config } = server;
-    if (config.isDurable || !config.values['data-loss-guards']) return next();
+    if (server.ports.replication.restoresLostWrites() || !config.values['data-loss-guards']) return next();
     const cause = `The last bytes of ${name} are incomplete.`;
     directory.rescuedFiles.saveTruncatedEnd(directory.pathOf(name), offset, cause, (saveProblem) => {
       if (saveProblem === null) return next();

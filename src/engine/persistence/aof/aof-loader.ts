@@ -46,7 +46,7 @@ export class AofLoader {
     try {
       readAofAtStart(server, directory);
       this.isNew = isEmptyManifest(directory.manifest);
-      if (!unloaded.hasAof && server.ports.administration === null) unloaded.setAsideAof();
+      if (!unloaded.hasAof && !server.ports.administration.policy.repairsFiles) unloaded.setAsideAof();
     } catch (error) {
       return done(error instanceof ManifestError ? error.report.join('\n') : systemErrorText(error), null);
     }

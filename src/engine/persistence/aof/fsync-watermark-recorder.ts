@@ -14,9 +14,9 @@ interface OpenIncrement {
   isTruncated: boolean;
 }
 
-export function usesWatermark({ config }: Server): boolean {
+export function usesWatermark({ config, ports }: Server): boolean {
   const { values } = config;
-  return values.appendonly && (values['aof-checksum'] || config.isDurable);
+  return values.appendonly && (values['aof-checksum'] || ports.replication.reliesOnAof());
 }
 
 export class FsyncWatermarkRecorder {

@@ -114,12 +114,13 @@ export class RewriteScheduler {
   }
 
   beginIfDue(): void {
-    const { persistenceStatus: status, config, log, steadyNowMs: nowMs } = this.server;
+    const { persistenceStatus: status, ports, log, steadyNowMs: nowMs } = this.server;
     if (this.isRunning || this.isBusyElsewhere || status.loading !== null || status.isDatasetLost) return;
     const failures = status.aofRewriteFailuresInARow;
     if (this.isScheduled) {
-      // A replica is not in sync in its durable group until it has an AOF, and a failed AOF refuses writes.
-      const isUrgent = this.log.rewriteMode === 'begin' && (config.isDurable || !status.aofLastWriteOk);
+      // Other servers cannot count on this one until it has an AOF, and a failed AOF refuses writes.
+      const isUrgent =
+        this.log.rewriteMode === 'begin' && (ports.replication.reliesOnAof() || !status.aofLastWriteOk);
       if (!this.backoff.holds(failures, nowMs, isUrgent)) this.begin();
       return;
     }
@@ -131,7 +132,7 @@ export class RewriteScheduler {
     const slowMs = this.server.dispatcher.timing.slowWriteMs - this.slowMsInBase;
     if (sizeBytes + slowMs * BYTES_PER_SLOW_WRITE_MS < dueAtBytes || this.backoff.holds(failures, nowMs))
       return;
-    if (this.server.ports.administration?.defersRewrite?.() === true) return;
+    if (ports.administration.defersRewrite()) return;
     const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;
     const slow = sizeBytes < dueAtBytes ? ` and ${Math.ceil(slowMs)} ms of slow writes` : '';
     log.notice(`Starting automatic rewriting of AOF on ${growth}% growth${slow}`);

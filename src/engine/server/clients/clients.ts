@@ -390,7 +390,7 @@ export class Clients {
   private isProtected(connection: Connection): boolean {
     const { values } = this.server.config;
     if (!values['protected-mode'] || !this.server.acl.defaultUser.isOpen) return false;
-    return !isLocal(connection) && this.server.ports.administration?.isOpenToClients !== true;
+    return !isLocal(connection) && !this.server.ports.administration.isOpenToClients;
   }
 
   private outputLimitOf({ kind }: Client): OutputBufferLimit {

@@ -36,10 +36,6 @@ export class InternalTraffic {
     for (const command of withSubcommands(mixed)) command.mayBeHidden = true;
   }
 
-  get isManaged(): boolean {
-    return this.hiddenStatistics !== null;
-  }
-
   has(client: Client): boolean {
     return this.connections.has(client);
   }

@@ -167,10 +167,10 @@ export class Dispatcher {
       server.pause.postpone(client, request);
       return;
     }
-    if (server.ports.administration !== null) {
-      const verdict = server.ports.administration.intercept(client, command, request);
-      if (typeof verdict === 'string') this.reject(client, command, verdict);
-      if (verdict !== false) return;
+    const verdict = server.ports.administration.intercept(client, command, request);
+    if (verdict !== false) {
+      if (verdict !== true) this.reject(client, command, verdict);
+      return;
     }
     if (!server.keyLocks.isIdle && server.keyLocks.postpones(client, command, request)) return;
     if (client.transaction !== null && command.isQueued) {

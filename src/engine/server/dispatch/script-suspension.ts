@@ -132,7 +132,7 @@ export class ScriptSuspension implements Gate {
 
   private isHarmless(command: Command, request: Request): boolean {
     if (CONNECTION_COMMANDS.has(command.fullName)) return true;
-    return this.server.ports.administration?.isHarmless?.(command, request) === true;
+    return this.server.ports.administration.isHarmless(command, request);
   }
 
   private releaseHeld(): void {

@@ -54,7 +54,7 @@ export class MemoryPressure {
   check(): void {
     const { process, server } = this;
     if (this.evictsClients) this.readers.observe();
-    const sharedBytes = process.limitBytes - (server.ports.administration?.reservedBytes ?? 0);
+    const sharedBytes = process.limitBytes - server.ports.administration.policy.reservedBytes;
     const pressureBytes = (sharedBytes * PRESSURE_SHARE) / server.config.values['memory-limit-divisor'];
     if (process.isFull || process.residentBytes > pressureBytes) this.relieveProcess();
     this.fullSinceMs = process.isFull ? Math.min(this.fullSinceMs, server.steadyNowMs) : Infinity;
@@ -99,11 +99,10 @@ export class MemoryPressure {
     return true;
   }
 
-  /** Only a member evicts clients by default. Any other server does so only at `maxmemory-clients`, like Redis. */
   private get evictsClients(): boolean {
     const { config } = this.server;
     const { administration } = this.server.ports;
-    return administration !== null && config.values['maxmemory-clients'].amount !== 0;
+    return administration.policy.evictsClients && config.values['maxmemory-clients'].amount !== 0;
   }
 
   private closeStalledClient(stalledMs: number): boolean {

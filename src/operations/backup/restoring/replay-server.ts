@@ -68,7 +68,10 @@ export class ReplayServer {
       if (this.errorCount++ === 0) this.firstError = text.replace(/^== CRITICAL ==[^']*/, '');
     };
     const log: Logger = { debug: skip, verbose: skip, notice: skip, warning, isEnabled: () => false };
-    this.server = new Server({ platform, config, log, mode: 'standalone' });
+    const exit = (): never => {
+      throw new Error('a replay cannot shut down its server');
+    };
+    this.server = new Server({ platform, config, log, mode: 'standalone', exit });
     this.server.commands.register(replayedCommands);
     installScripting(this.server);
     this.persistence = new Persistence(this.server);

@@ -91,6 +91,7 @@ function declaredCommands(): Command[] {
     log: createLogger({ platform, level: 'warning', file: '', role: 'M', format: 'redis' }),
     lines: { users: [], renamedCommands: [], sentinel: [], annotations: [], warnings: [] },
     onRoleChange: () => undefined,
+    exit: () => undefined,
   };
   return [composeDataServer(parts), composeSentinelServer(parts)].flatMap(({ server }) =>
     [...server.commands.all()].flatMap((command) => [command, ...(command.subcommands?.values() ?? [])]),

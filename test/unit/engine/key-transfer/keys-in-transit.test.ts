@@ -181,7 +181,7 @@ describe('while a key is in transit', () => {
 
   test('a shutdown of the server waits until the key was moved', () => {
     let hasExited = false;
-    source.server.shutdown.exit = () => (hasExited = true);
+    source.onExit = () => (hasExited = true);
     pair.begin(['k']);
     world.advance(CONNECTION_MS + 1);
     source.server.shutdown.begin({ save: 'nosave', now: false, force: false }, () => undefined);

@@ -260,7 +260,7 @@ describe('a disk that fails', () => {
     const fixture = new Fixture({ save: '3600 1' });
     const { shutdown } = fixture.server.server;
     const outcomes: string[] = [];
-    shutdown.exit = () => outcomes.push('exit');
+    fixture.server.onExit = () => outcomes.push('exit');
     const heal = fixture.disk.faults.add({ operation: 'sync', code: 'EIO' });
     shutdown.begin({ save: 'default', now: true, force: false }, () => outcomes.push('lives on'));
     expect(outcomes).toEqual(['lives on']);

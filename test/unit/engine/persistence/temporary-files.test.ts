@@ -51,7 +51,7 @@ describe('a server whose saves and rewrites interrupt each other', () => {
         server.call('RPUSH', 'list0', 'last');
         const digest = server.call('DEBUG', 'DIGEST');
         server.call('BGSAVE');
-        server.test.server.shutdown.exit = () => server.process.exit(0);
+        server.test.onExit = () => server.process.exit(0);
         server.client.send('SHUTDOWN');
         world.runUntil(() => !server.process.isAlive, 10_000);
         expect(temporaryFiles(server)).toEqual([]);
@@ -82,7 +82,7 @@ describe('a server whose saves and rewrites interrupt each other', () => {
     const world = new VirtualWorld({ syncLatency: 50 });
     const server = LoggedServer.started(world);
     const writer = server.test.connect();
-    server.test.server.shutdown.exit = () => server.process.exit(0);
+    server.test.onExit = () => server.process.exit(0);
     server.client.send('SHUTDOWN');
     world.advance(10);
     writer.send('SET', 'late', 'write');

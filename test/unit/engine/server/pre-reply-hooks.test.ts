@@ -48,6 +48,7 @@ class ComposedServer implements ServerUnderTest {
       log,
       lines: { users: [], renamedCommands: [], sentinel: [], annotations: [], warnings: [] },
       onRoleChange: () => undefined,
+      exit: () => undefined,
     });
     this.server = service.server;
     let problem: string | null | undefined;

@@ -44,8 +44,8 @@ class Scene {
       mustNotSave: () => this.mustNotSave,
       mustWait: () => this.heldUp,
       name: 'Redis',
+      exit: () => void this.events.push('exit'),
     });
-    this.shutdown.exit = () => void this.events.push('exit');
     for (const participant of participants) this.shutdown.addParticipant(participant);
   }
 

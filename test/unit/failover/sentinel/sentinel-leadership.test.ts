@@ -80,7 +80,7 @@ let options: {
   acting: boolean;
   successor: string | null;
   isMasterLost: boolean;
-  masterServingAtMs: number;
+  masterService: LeadershipFacts['masterService'];
   membersOnly: boolean;
 };
 let leadership: SentinelLeadership;
@@ -93,7 +93,7 @@ beforeEach(() => {
     acting: true,
     successor: null,
     isMasterLost: false,
-    masterServingAtMs: -Infinity,
+    masterService: { kind: 'unconfirmed' },
     membersOnly: false,
   };
   leadership = new SentinelLeadership(toEpoch(7), 1000, 1000, 'promotion');
@@ -118,7 +118,7 @@ function around(nowMs: number): LeadershipFacts {
     isMasterClosed: false,
     isMasterDown: false,
     masterSilentMs: 0,
-    masterServingAtMs: options.masterServingAtMs,
+    masterService: options.masterService,
     downAfterMs: 1000,
     successor: options.successor,
     parallelSyncs: options.parallelSyncs,
@@ -293,9 +293,9 @@ describe('the promotion', () => {
     });
 
     it('only INFO from after the command shows that the master has given up', () => {
-      options.masterServingAtMs = 1001;
+      options.masterService = { kind: 'serving', requestedAtMs: 1001 };
       expect(step(1002)).toEqual([]);
-      options.masterServingAtMs = 1101;
+      options.masterService = { kind: 'serving', requestedAtMs: 1101 };
       expect(step(1102)).toEqual(['cancel-switchover', 'aborted: promotion-failed', 'give up']);
     });
 

@@ -5,7 +5,7 @@ describe('the shutdown of a master', () => {
   it('waits until the replicas have acknowledged all writes', () => {
     const { world, master, replica } = startPair({ 'shutdown-timeout': '10' });
     let ended = false;
-    master.server.shutdown.exit = () => (ended = true);
+    master.onExit = () => (ended = true);
     replica.process.pause();
     master.call('SET', 'last', '1');
     master.server.shutdown.begin({ save: 'nosave', now: false, force: false }, () => undefined);
@@ -20,7 +20,7 @@ describe('the shutdown of a master', () => {
   it('continues after shutdown-timeout, and logs the replicas that lag', () => {
     const { world, master, replica } = startPair({ 'shutdown-timeout': '10' });
     let ended = false;
-    master.server.shutdown.exit = () => (ended = true);
+    master.onExit = () => (ended = true);
     replica.process.pause();
     master.call('SET', 'last', '1');
     master.server.shutdown.begin({ save: 'nosave', now: false, force: false }, () => undefined);

@@ -144,7 +144,7 @@ describe('a snapshot with a key that appears twice, which only the load finds', 
       }
       for (const value of ['no', 'yes']) replica.call('CONFIG', 'SET', 'appendonly', value);
       world.advance(5000);
-      replica.server.shutdown.exit = () => replica.process.exit(0);
+      replica.onExit = () => replica.process.exit(0);
       replica.send(replica.connect(), 'SHUTDOWN', 'SAVE');
       world.until(() => !replica.process.isAlive);
       fixture.restart();

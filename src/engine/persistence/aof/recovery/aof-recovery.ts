@@ -66,7 +66,9 @@ export class AofRecovery {
       if (error !== null || replay.state === 'missing') return end(error);
       const { corruption } = replay;
       if (corruption !== null && directory.manifest.journal.length > 0 && hasOnlyCopy(server))
-        return finish(server.ports.administration === null ? `${corruption}. ${FIX_ADVICE}` : corruption);
+        return finish(
+          server.ports.administration.policy.repairsFiles ? corruption : `${corruption}. ${FIX_ADVICE}`,
+        );
       if (corruption !== null) server.log.warning(`${corruption}.`);
       replay.apply(repair);
     });

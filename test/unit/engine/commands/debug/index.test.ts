@@ -116,7 +116,7 @@ describe('DEBUG', () => {
 describe('SHUTDOWN', () => {
   test('ends the server without a reply', () => {
     let ended = false;
-    server.server.shutdown.exit = () => {
+    server.onExit = () => {
       ended = true;
     };
     client.send('shutdown', 'nosave');

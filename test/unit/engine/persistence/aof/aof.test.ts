@@ -47,7 +47,7 @@ it('a signal between the load and the opening of the log makes the writes of a k
   const stopped = new LoggedServer(world, { appendfsync: 'no' });
   const { server } = stopped.test;
   let hasExited = false;
-  server.shutdown.exit = () => (hasExited = true);
+  stopped.test.onExit = () => (hasExited = true);
   stopped.persistence.loadAtStart(() => undefined);
   world.runUntil(() => server.pause.purposes.includes('opening the log'), 1000);
   expect(stopped.persistence.aof.isOpen).toBe(false);
@@ -61,7 +61,7 @@ it('a server does not exit before it has rewritten a log that another process ha
   const running = start();
   const { shutdown } = running.test.server;
   let hasExited = false;
-  shutdown.exit = () => (hasExited = true);
+  running.test.onExit = () => (hasExited = true);
   const stop = () => {
     shutdown.schedule({ save: 'default', now: false, force: false });
     world.runUntil(() => hasExited || !shutdown.isInProgress, 1000);

@@ -223,7 +223,7 @@ describe('a running server', () => {
   it('leaves a complete AOF and no journal at a shutdown', () => {
     const { test, disk } = withJournaledWrite();
     let hasExited = false;
-    test.server.shutdown.exit = () => (hasExited = true);
+    test.onExit = () => (hasExited = true);
     test.server.shutdown.schedule({ save: 'default', now: false, force: false });
     world.runUntil(() => hasExited, 1000);
     losePower();
