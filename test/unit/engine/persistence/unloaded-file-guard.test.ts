@@ -1,16 +1,21 @@
 /** A change of `appendonly` destroys neither the snapshot nor the AOF. */
 import { beforeEach, expect, it } from 'vitest';
 import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
+import { installReplication } from '../../../../src/replication/install-replication.js';
 import { LOG_DIRECTORY, LoggedServer } from '../../../support/logged-server.js';
 
 let world: VirtualWorld;
 let server: LoggedServer;
 
-function restart(appendonly: 'yes' | 'no', directives: Record<string, string> = {}): void {
+function cutPower(): void {
   const host = world.host('server');
   server.process.kill();
   host.powerLoss();
   host.powerOn();
+}
+
+function restart(appendonly: 'yes' | 'no', directives: Record<string, string> = {}): void {
+  cutPower();
   server = LoggedServer.started(world, { appendonly, appendfsync: 'always', ...directives });
 }
 
@@ -79,8 +84,11 @@ it('a durable server loads its AOF, and keeps a snapshot from after that was swi
   switchLog('no');
   server.call('SET', 'newer', '1');
   server.call('SAVE');
-  restart('yes', { 'min-replicas-to-acknowledge': '1' });
+  cutPower();
+  server = new LoggedServer(world, { appendfsync: 'always', 'min-replicas-to-acknowledge': '1' });
+  installReplication({ server: server.test.server, persistence: server.persistence });
+  expect(server.load()).toBeNull();
   server.call('SAVE');
-  expect(server.call('GET', 'newer')).toBeNull();
+  expect(server.test.server.keyspace.size).toBe(1);
   expect(server.disk.text('/server/dump.rdb.unloaded-1')).toContain('newer');
 });
