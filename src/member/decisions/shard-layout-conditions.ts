@@ -12,12 +12,14 @@ import {
 import { counted } from '../../base/text/format.js';
 import type { MemberName } from '../model/member-list.js';
 import { waiting, type MemberCondition } from '../model/status-conditions.js';
+import type { ServerReport } from '../model/status-report.js';
 import { blockedMoveOf } from './memory-capacity.js';
 import { abandonedMachines } from './forced-shard-layout.js';
 import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './shard-layout-consensus.js';
 import { machinesReplacedBy } from './shard-layout-convergence.js';
-import { mostCurrentServer } from './shard-view.js';
+import { hasNoSlots } from './shard-move.js';
+import { mostCurrentServer, type ShardView } from './shard-view.js';
 
 export function layoutConditions(groupView: GroupView, layout: Layout): MemberCondition[] {
   const abandoned = abandonedMachines(groupView, layout);
@@ -93,9 +95,36 @@ function capacityConditions(groupView: GroupView): MemberCondition[] {
     }));
 }
 
-function goalConditions({ list }: GroupView, layout: ShardedLayout): MemberCondition[] {
+/** Such a shard may wait forever, because its servers cannot tell that their files had no write to protect. */
+function hasLostFilesWithoutSlots(groupView: GroupView, shard: ShardView): boolean {
+  const hasLostFiles = ({ hasDamagedFiles, typedNotes = [] }: ServerReport): boolean =>
+    hasDamagedFiles === true || typedNotes.some(({ loss }) => loss !== undefined);
+  return shard.isDown && shard.servers.some(hasLostFiles) && hasNoSlots(groupView, shard);
+}
+
+/**
+ * Advises a rollback if a new shard cannot start. No step replaces such a shard in place, because it could recover and get slots before the
+ * members have agreed on that. A shard that is being removed gets none.
+ */
+function rollbackCondition(groupView: GroupView): MemberCondition | null {
+  const stuck = groupView.shards.find(
+    (shard) => shard.layoutEntry?.isDraining !== true && hasLostFilesWithoutSlots(groupView, shard),
+  )?.layoutEntry;
+  if (stuck === undefined || stuck.number === 1) return null;
+  return {
+    kind: 'weakness',
+    text: `A resharding waits for ${shardName(stuck)}, which has corrupt or lost files, and no slots.`,
+    detail: 'Remove that shard, and then repeat the resharding:',
+    command: `vedette group reshard ${groupView.list.names[0]} --shards ${stuck.number - 1}`,
+  };
+}
+
+function goalConditions(groupView: GroupView, layout: ShardedLayout): MemberCondition[] {
+  const { list } = groupView;
   const command = `vedette group rebalance ${list.names[0]}`;
   if (layout.isChanging) {
+    const rollback = rollbackCondition(groupView);
+    if (rollback !== null) return [rollback];
     const goal = `${counted(shardCountOf(layout), 'shard')} on ${layout.machines.join(', ')}`;
     const detail = `Its goal is ${goal}. If its command was interrupted, continue with:`;
     return [{ kind: 'information', text: 'A resharding has not finished.', detail, command }];

@@ -2,6 +2,7 @@
  * `documented-recovery`: when the faults have ended, the steps of docs/troubleshooting.md and docs/operating.md make
  * `vedette status` say HEALTHY, finish the change of the layout, and let the sidecar proxy serve every slot.
  */
+import { shardCountOf } from '../../../../src/member/model/shard-layout.js';
 import { BACKUP_LOCATION } from '../../commands/command-line.js';
 import type { CommandResult } from '../../commands/operator-shell.js';
 import { finalMasters } from '../../run/final-masters.js';
@@ -135,6 +136,7 @@ export class DocumentedRecovery {
     );
     const jointList = advised(/first give all members the list (\S+)\./)?.match(/node-\d+/g);
     const consent = advised(/\$ \S*vedette group ((?:start-empty|adopt-sidecars) [\w-]+)/)?.split(' ');
+    const lowerCount = /\$ \S*vedette group reshard \S+ --shards (\d+)/.exec(output)?.[1];
     if (survivor !== undefined) await this.acceptLoss(survivor);
     else if (consent !== undefined) await this.runCommand(consent[0], ['group', ...consent]);
     else if (removable !== undefined)
@@ -145,6 +147,7 @@ export class DocumentedRecovery {
     else if (output.includes('has a wrong clock') && this.synchronizeClocks()) return true;
     else if (status === DOWN) return false;
     else if (strays.length > 0) await this.stopMembers(strays);
+    else if (lowerCount !== undefined) await this.rollBackAndRepeat(lowerCount);
     else if (this.needsRebalance(output)) await this.rebalance();
     else if (this.unfinishedRestore !== null) await this.runCommand('restore', this.unfinishedRestore);
     else if (this.interruptedRestore !== null && status !== HEALTHY && output.includes('restore'))
@@ -185,6 +188,15 @@ export class DocumentedRecovery {
       roster.members.join(),
     ]);
     if (status !== 0 && mentionsMemory(output) && roster.raiseMemory()) await this.restartWithMoreMemory();
+  }
+
+  private async rollBackAndRepeat(lowerCount: string): Promise<void> {
+    const { group, roster } = this.context;
+    const goal = String(shardCountOf(group.layout!));
+    for (const count of [lowerCount, goal]) {
+      const args = ['group', 'reshard', roster.members.join(), '--shards', count];
+      if ((await this.runCommand('reshard', args)).status !== 0) return;
+    }
   }
 
   /** False if no clock was wrong. */
