@@ -7,10 +7,11 @@ import {
 } from '../../simulator/serve/file-corruption.js';
 import type { ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS } from '../../support/served-calls.js';
-import { changeLayout, TWO_SHARDS, untilConverged } from '../../support/sharded-group.js';
-import { fill, hostsOfShard, untilHealthy, vedette } from '../../support/sharded-operator.js';
+import { callShard, changeLayout, TWO_SHARDS, untilConverged } from '../../support/sharded-group.js';
+import { directoriesAt, fill, hostsOfShard, untilHealthy, vedette } from '../../support/sharded-operator.js';
 
 const THREE = { ...TWO_SHARDS, shardCount: 1 };
+const SIX = { ...THREE, members: ['a', 'b', 'c', 'd', 'e', 'f'] };
 
 /** Restarts the machines of shard-2. The first ones lose one file of that shard each. */
 function restartWithout(world: ServedWorld, files: readonly CorruptibleFile[]): void {
@@ -52,4 +53,23 @@ test('the status does not advise removing a shard with slots', async () => {
   changeLayout(world, 'a', 2);
   restartWithout(world, ['log', 'log', 'log']);
   expect((await vedette(world, 'status a')).output).not.toContain('--shards 1');
+});
+
+test('the rollback waits while the source of a move does not know whether the shard has taken the slots', async () => {
+  const world = formed(SIX);
+  changeLayout(world, 'a', 2);
+  untilConverged(world, SIX.members);
+  const [[source], [target]] = [world.mastersOf(1), world.mastersOf(2)];
+  const [from, to] = [world.serverOf(source, 1)!.cluster!, world.serverOf(target, 2)!.cluster!];
+  callShard(world, source, 1, 'CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', '0', '99', 'NODE', to.view.myself.id);
+  const endMs = world.nowMs + LIMIT_MS;
+  while (to.view.myself.slots.size === 0 && world.nowMs < endMs) world.advance(0.1);
+  restartWithout(world, ['log', 'log']);
+  expect(from.view.myself.slots.size).toBe(16_384);
+
+  expect((await vedette(world, `group reshard ${source} --shards 1`, /Waiting/)).output).toContain(
+    'does not know the outcome of its last move',
+  );
+  world.advance(5000);
+  expect(directoriesAt(world, target)).toEqual(['shard-2']);
 });
