@@ -4,7 +4,7 @@
  *
  *   npm run bench -- record [RESULT...]
  *
- * Without names it records all results. It needs the build, an idle Linux machine, root, `.ci/install`, and etcd.
+ * Without names it records all results. It needs the build, an idle Linux machine, root, `.ci/install`, etcd, and the programs that ways.mjs names.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
