@@ -172,7 +172,7 @@ export class SlotImports {
    * Redis, so that a full cache can be resharded.
    */
   private get forbidsEviction(): boolean {
-    return this.dependencies.server.ports.administration.policy.isSupervised;
+    return this.dependencies.server.ports.administration.policy.refusesEvictingImports;
   }
 
   /** A key sent by MIGRATE occupies an input buffer before RESTORE can refuse it. */

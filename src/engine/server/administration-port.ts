@@ -25,7 +25,7 @@ export interface AdministrationPolicy {
   readonly savesUsers: boolean;
   /** Clients that do not read are closed under memory pressure, and not only at `maxmemory-clients`. */
   readonly evictsClients: boolean;
-  /** Importing a slot key by key is refused if it would evict keys. */
+  /** Importing a slot, whole or key by key, is refused if it would evict keys. */
   readonly refusesEvictingImports: boolean;
 }
 

@@ -9,7 +9,7 @@ export const DISK_ERROR_STATUS = 74;
 export const MEMBER_POLICY: AdministrationPolicy = {
   isSupervised: true,
   reservedBytes: MEMBER_PROCESS_BYTES,
-  // No longer, because the periodic work sends the master's heartbeat.
+  // The interval must not be longer, because the periodic work sends the master's heartbeat.
   idleCronMs: HEARTBEAT_MS,
   diskErrorStatus: DISK_ERROR_STATUS,
   locksDirectory: true,

@@ -56,8 +56,8 @@ export interface ServerRoleContext {
   readonly failover: () => CoordinatedFailover;
   readonly guard: DataLossGuard;
   readonly clusterNode: () => ClusterNode | null;
-  /** Called after every change of role, and at start if the server is a replica. */
   readonly beforeDemotion: () => void;
+  /** Called after every change of role, and at start if the server is a replica. */
   readonly onChange: (role: 'master' | 'replica') => void;
   readonly onDatasetEvent: (event: DatasetEvent) => void;
 }
