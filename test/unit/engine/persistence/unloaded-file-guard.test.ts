@@ -90,5 +90,6 @@ it('a durable server loads its AOF, and keeps a snapshot from after that was swi
   expect(server.load()).toBeNull();
   server.call('SAVE');
   expect(server.test.server.keyspace.size).toBe(1);
+  expect(server.test.server.keyspace.databases[0].exists('newer')).toBe(false);
   expect(server.disk.text('/server/dump.rdb.unloaded-1')).toContain('newer');
 });
