@@ -119,6 +119,7 @@ export class DataLossGuard {
 
   /** The dataset is considered complete and up to date: it was synchronized or reloaded, or this server was promoted. */
   onDatasetAccepted(): void {
+    this.master.onDatasetAccepted();
     this.asynchronous.onDatasetAccepted();
     this.durable.onDatasetAccepted();
   }

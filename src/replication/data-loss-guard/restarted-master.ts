@@ -5,6 +5,8 @@
  *     unconfirmed -> serving -> settled
  *           |          |           ^
  *           +----> refused --------+
+ *           |          |           |
+ *           +----> demoted --------+
  */
 import type { Timer } from '../../base/platform/platform.js';
 import { LOADING } from '../../engine/persistence/loading.js';
@@ -20,7 +22,7 @@ import { announceChange } from '../switchover/sentinel-announcements.js';
 const LISTENING_MS = 2 * QUICK_RETRY_MS;
 const COMMANDS_OF_REPLICAS = ['ping', 'psync', 'sync'];
 
-type State = 'unconfirmed' | 'serving' | 'refused' | 'settled';
+type State = 'unconfirmed' | 'serving' | 'refused' | 'demoted' | 'settled';
 
 export interface RefusingReplica {
   readonly runId: string;
@@ -45,9 +47,8 @@ export class RestartedMaster {
     rank: GateRank.Loading,
     refusal: (client, command, request) => {
       if (command.allowedWhileLoading && command.name !== 'exec') return null;
-      return revealsData(client, command, request) || COMMANDS_OF_REPLICAS.includes(command.name)
-        ? LOADING
-        : null;
+      const holdsReplica = this.isHeld && COMMANDS_OF_REPLICAS.includes(command.name);
+      return holdsReplica || revealsData(client, command, request) ? LOADING : null;
     },
   };
 
@@ -116,10 +117,21 @@ export class RestartedMaster {
     this.server.pause.end('listening for replicas');
   }
 
+  /** A held master goes on refusing reads, because some clients take it for the master until their sentinel has learned of the failover. */
   onDemoted(): void {
+    const { isHeld, state } = this;
     this.hasBeenReplica = true;
     this.refusals.clear();
+    if (state === 'demoted') return;
     this.closeWindow();
+    if (!isHeld) return;
+    this.enter('demoted');
+    this.timer = this.server.platform.timers.after(WINDOW_MS, () => this.closeWindow());
+  }
+
+  /** This server has synchronized, or was promoted. */
+  onDatasetAccepted(): void {
+    if (this.state === 'demoted') this.closeWindow();
   }
 
   onVerdict(verdict: 'confirm' | 'refuse', replica: RefusingReplica): void {
@@ -133,7 +145,7 @@ export class RestartedMaster {
     refusals.set(replica.runId, { ...replica, atMs: server.steadyNowMs });
     if (!isNew) return;
     server.log.warning(`The replica ${replica.address}:${replica.port} has writes that this master lacks.`);
-    if (state !== 'settled') this.enter('refused');
+    if (state === 'unconfirmed' || state === 'serving') this.enter('refused');
     announceChange(server.pubsub);
   }
 
@@ -141,7 +153,7 @@ export class RestartedMaster {
     const { gates, persistenceStatus } = this.server;
     this.state = state;
     persistenceStatus.isDatasetInDoubt = this.isHeld;
-    if (this.isHeld) gates.add(this.gate);
+    if (this.isHeld || state === 'demoted') gates.add(this.gate);
     else gates.remove(this.gate);
   }
 }

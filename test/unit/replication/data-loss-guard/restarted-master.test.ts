@@ -111,6 +111,49 @@ test.each([0, 30, 60, 90, 30_000])(
   },
 );
 
+describe('a master that has lost its data, and is made a replica,', () => {
+  function demoted(masterName: string): SentinelWorld {
+    const group = pair(['repl-diskless-sync-delay 5']);
+    group.kill('server-1');
+    group.restart('server-1');
+    group.advance(1000);
+    group.call('server-2', 'REPLICAOF', 'NO', 'ONE');
+    group.call('server-1', 'REPLICAOF', masterName, 6379);
+    return group;
+  }
+
+  /** The different replies to reads in this time, in their order. */
+  function readsDuring(group: SentinelWorld, ms: number): string[] {
+    const replies = new Set<string>();
+    for (const endMs = group.nowMs + ms; group.nowMs < endMs; group.advance(50))
+      replies.add(String(group.call('server-1', 'GET', 'counter')));
+    return [...replies];
+  }
+
+  const LOADING = expect.stringContaining('LOADING');
+
+  test('refuses reads until it has the data', () => {
+    const group = demoted('server-2');
+    expect(String(group.call('server-1', 'INCR', 'counter'))).toContain('READONLY');
+    expect(readsDuring(group, 7000)).toEqual([LOADING, '5000']);
+  });
+
+  test('refuses reads for one window if its master does not answer, also if it gets another one', () => {
+    const group = demoted('server-8');
+    group.advance(5000);
+    group.call('server-1', 'REPLICAOF', 'server-9', 6379);
+    expect(readsDuring(group, 4500)).toEqual([LOADING]);
+    group.advance(1000);
+    expect(group.call('server-1', 'GET', 'counter')).toBeNull();
+  });
+
+  test('serves when it is promoted', () => {
+    const group = demoted('server-8');
+    group.call('server-1', 'REPLICAOF', 'NO', 'ONE');
+    expect(group.call('server-1', 'INCR', 'counter')).toBe(1);
+  });
+});
+
 test('a master of a group whose keys are gone does not wait for the window', () => {
   const group = pair(SNAPSHOTS);
   group.call('server-1', 'DEL', 'counter');
