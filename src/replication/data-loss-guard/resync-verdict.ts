@@ -3,7 +3,7 @@ import type { SaveReason } from '../../engine/persistence/rescued-files/kinds.js
 import { compareServers } from '../dataset/dataset-comparison.js';
 import { sharedPoint, type SharedPoint } from '../dataset/histories.js';
 import type { DatasetFacts } from '../dataset/identity.js';
-import { isReplaceable, lossByRestart } from '../dataset/restart-window.js';
+import { isReplaceable, lossByRestart, ofEarlierProcess } from '../dataset/restart-window.js';
 import type { ServerFacts } from '../dataset/server-facts.js';
 
 /** Who assigned the master to this replica. `same`: the dataset came from the master's address, or the configuration names it. */
@@ -30,8 +30,9 @@ export function discardOf(
   assignment: Assignment,
   master: ServerFacts,
 ): Discard | null {
+  const copy = master.isGuarded || isReplaceable(master) ? ofEarlierProcess(local) : local;
   // A former master that follows another one has not kept its dataset by having run ever since.
-  const { relation } = compareServers(master, master.isMaster ? local : { ...local, runId: undefined });
+  const { relation } = compareServers(master, master.isMaster ? copy : { ...local, runId: undefined });
   if (local.keyCount === 0 || relation === 'contains') return null;
   const shared = sharedPoint(local.histories, master.histories);
   // A failover has chosen this master, so its earlier history is no sign of a restart.

@@ -17,6 +17,15 @@ export function isReplaceable(master: ServerFacts, elapsedMs = 0): boolean {
   return isWithinWindow(master.ageMs + elapsedMs, master.hasWritten);
 }
 
+/**
+ * Presumes that a copy of unknown source is from another process than the master, for a master that is too young to have forgotten a
+ * history, or that lists all of them. A stock AOF has no history, and may be from any process.
+ */
+export function ofEarlierProcess(copy: DatasetFacts): DatasetFacts {
+  const hasHistory = copy.histories.some(({ end }) => end > 1);
+  return copy.runId === undefined && hasHistory ? { ...copy, runId: '' } : copy;
+}
+
 /** What a master has lost by its restart, if `copy` has that and also all that the master has loaded. Otherwise null. */
 export function lossByRestart(master: ServerFacts, copy: DatasetFacts): string | null {
   const [current, ...loaded] = master.histories;
@@ -25,9 +34,7 @@ export function lossByRestart(master: ServerFacts, copy: DatasetFacts): string |
     return null;
   // A server that has followed this process has gone on from it, and not from its predecessor.
   if (copy.keyCount === 0 || copy.histories.some(({ replid }) => replid === current?.replid)) return null;
-  // Another history is presumed to be older than a master that is this young. A stock AOF has none, and may be from this master.
-  const runId = copy.runId ?? (isYoung && copy.histories.some(({ end }) => end > 1) ? '' : undefined);
-  const { relation, reason } = compareServers(master, { ...copy, runId });
+  const { relation, reason } = compareServers(master, isYoung ? ofEarlierProcess(copy) : copy);
   if (relation !== 'lacks-writes') return null;
   if (loaded.length === 0 || master.keyCount === 0) return reason;
   const atStart = { histories: loaded, writesEnd: loaded[0], slots: null };

@@ -123,6 +123,25 @@ export const NAMED_PLANS: readonly RoutinePlan[] = [
       { kind: 'heal' },
     ],
   ),
+  ...(['files', 'run-time'] as const).flatMap((roles) =>
+    [1, 20].map((delaySeconds) =>
+      plan(
+        `last-copy-${roles}-${delaySeconds}s`,
+        'a cold start with small volumes, in which the master has lost its volume and gets new writes',
+        { roles, hasSmallDisks: true, keys: 50, downAfterMs: [30_000] },
+        [
+          { kind: 'save', target: 'replica-1' },
+          1,
+          ...stop('kill', ...SENTINELS, 'replica-1', 'master'),
+          { kind: 'start', target: 'master', volume: 'lost' },
+          0.5,
+          { kind: 'write', target: 'master', keys: 5 },
+          delaySeconds,
+          ...start('replica-1', ...SENTINELS),
+        ],
+      ),
+    ),
+  ),
   plan(
     'invoice-numbers',
     'a crash of a master that hands out numbers',

@@ -179,6 +179,18 @@ test('a replica of an abandoned branch does not refuse a restarted master that h
   expect(filesOf(group, 'server-3')).toContainEqual(expect.stringMatching(/^rewound-/));
 });
 
+test('a replica that returns after its master has freed the backlog saves no file', () => {
+  const group = pair([...SNAPSHOTS, 'repl-backlog-ttl 5']);
+  stop(group, 'server-2');
+  group.advance(15_000);
+  expect(group.call('server-1', 'INFO', 'replication')).toContain('repl_backlog_active:0');
+  group.call('server-1', 'INCR', 'counter');
+  group.restart('server-2');
+  group.advance(2000);
+  expect(group.call('server-2', 'GET', 'counter')).toBe('5001');
+  expect(filesOf(group, 'server-2')).not.toContainEqual(expect.stringContaining('-data-'));
+});
+
 test.each([
   [['dataset', 'x'], 'ERR Invalid run id'],
   [['dataset-verdict', 'refuse'], 'ERR syntax error'],
