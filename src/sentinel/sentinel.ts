@@ -474,6 +474,8 @@ export class Sentinel implements InstanceWatcher {
   }
 
   #resetMaster(master: MonitoredMaster): void {
+    // A promotion that was announced stays, because its epoch is in use, and no hello with that epoch would correct the address.
+    if (master.currentAddress !== master.address) this.masterSwitcher.switchTo(master, master.currentAddress);
     this.#forgetDiscovered(master);
     master.reports.withdrawAll();
     master.agreement.clear();

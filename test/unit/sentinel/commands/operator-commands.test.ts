@@ -50,6 +50,23 @@ describe('monitoring', () => {
   });
 });
 
+it('RESET at the leader of a failover keeps the promoted master', () => {
+  group = SentinelWorld.of(3, 3);
+  // The failover waits for this replica, which does not count as down yet.
+  group.call('server-3', 'CONFIG', 'SET', 'replica-priority', 0);
+  group.advance(11_000);
+  group.kill('server-3');
+  expect(group.call('sentinel-1', 'SENTINEL', 'FAILOVER', MASTER_NAME)).toBe('OK');
+  group.until(() => group.channelsOf('sentinel-2').includes('+switch-master'));
+  expect(group.channelsOf('sentinel-1')).not.toContain('+switch-master');
+
+  group.call('sentinel-1', 'SENTINEL', 'RESET', MASTER_NAME);
+  const promoted = group.address('server-2');
+  expect(group.map('sentinel-1', 'MASTER', MASTER_NAME).ip).toBe(promoted);
+  expect(group.file('sentinel-1')).toContain(`sentinel monitor ${MASTER_NAME} ${promoted} `);
+  group.until(() => group.map('sentinel-1', 'MASTER', MASTER_NAME)['num-slaves'] === '1');
+});
+
 describe('SENTINEL SET', () => {
   beforeEach(() => {
     group = SentinelWorld.of(2, 1, { quorum: 1 });
