@@ -36,6 +36,8 @@ export interface ClusterActions {
   readonly history: FailoverHistory;
   /** This node's replication offset as announced to other nodes; 0 for a replica without data of its shard. */
   readonly offset: number;
+  /** Whether this node is a replica of a durable shard that has not synchronized with its present master. */
+  readonly mayLackKeys: boolean;
 
   /** Counts the configuration changes that must be on disk before a reply is sent. */
   readonly changesToSave: number;

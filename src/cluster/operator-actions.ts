@@ -75,6 +75,11 @@ export class OperatorActions implements ClusterActions {
     return this.dependencies.lineage.offset;
   }
 
+  get mayLackKeys(): boolean {
+    const { group, lineage } = this.dependencies;
+    return group.isEnabled && !this.view.myself.isMaster && !lineage.isSynchronized;
+  }
+
   get slotMigrations(): SlotMigrations {
     return this.dependencies.slotMigrations;
   }

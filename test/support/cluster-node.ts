@@ -20,6 +20,7 @@ export function idOf(name: string): string {
 
 /** Records each action, and changes the view as far as the commands depend on it. */
 class RecordedActions implements ClusterActions {
+  readonly mayLackKeys = false;
   readonly history = new FailoverHistory({ hold: String, abort: String });
   readonly requestedActions: string[] = [];
   readonly forgotten = new Set<string>();

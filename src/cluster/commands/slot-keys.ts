@@ -11,6 +11,9 @@ import {
   type ClusterSubcommand,
 } from './subcommand.js';
 
+/** A cluster manager that reconnects to a restarted source would take an empty reply for the end of its move, and hide the remaining keys. */
+const NOT_SYNCHRONIZED = 'LOADING This replica has not synchronized with its master yet';
+
 export const slotKeySubcommands: readonly ClusterSubcommand[] = [
   subcommand(
     {
@@ -34,11 +37,11 @@ export const slotKeySubcommands: readonly ClusterSubcommand[] = [
     (client, args, { slotIndex, actions }) => {
       const slot = integerArgument(client, args[2]);
       if (Number.isNaN(slot)) return;
-      if (isSlot(slot))
-        client.reply.integer(
-          slotIndex.countIn(slot) + actions.openSlots.targetCopies.deletedKeysIn(slot).length,
-        );
-      else client.reply.error('ERR Invalid slot');
+      if (!isSlot(slot)) return client.reply.error('ERR Invalid slot');
+      if (actions.mayLackKeys) return client.reply.error(NOT_SYNCHRONIZED);
+      client.reply.integer(
+        slotIndex.countIn(slot) + actions.openSlots.targetCopies.deletedKeysIn(slot).length,
+      );
     },
   ),
   subcommand(
@@ -57,6 +60,7 @@ export const slotKeySubcommands: readonly ClusterSubcommand[] = [
       const limit = integerArgument(client, args[3]);
       if (Number.isNaN(limit)) return;
       if (!isSlot(slot) || limit < 0) return client.reply.error('ERR Invalid slot or number of keys');
+      if (actions.mayLackKeys) return client.reply.error(NOT_SYNCHRONIZED);
       const keys = slotIndex.keysIn(slot, limit);
       const deleted = keys.length < limit ? actions.openSlots.targetCopies.deletedKeysIn(slot) : [];
       writeBulks(client.reply, keys.concat(deleted.slice(0, limit - keys.length)));

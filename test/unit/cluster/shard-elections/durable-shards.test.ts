@@ -186,6 +186,25 @@ it('a master concedes a slot that an operator assigns to another shard, and keep
   expect(world.cluster('m1').view.importingFrom.has(SLOT)).toBe(true);
 });
 
+it.each([
+  [['GETKEYSINSLOT', SLOT, 10], 'later{b},{b}'],
+  [['COUNTKEYSINSLOT', SLOT], '2'],
+])('a replaced master gives no outdated reply to CLUSTER %j', (args, expected) => {
+  const shards = new Shards(2);
+  const { world } = shards;
+  world.kill('m1');
+  const leader = shards.leader(1);
+  expect(world.call(leader, 'SET', 'later{b}', 1)).toBe('OK');
+  world.call(leader, 'CONFIG', 'SET', 'requirepass', 'unknown to m1');
+  world.restart('m1');
+  world.until(() => !world.cluster('m1').view.myself.isMaster);
+  world.advance(1000);
+  expect(String(world.call('m1', 'CLUSTER', ...args))).toContain('LOADING');
+  world.call('m1', 'CONFIG', 'SET', 'masterauth', 'unknown to m1');
+  world.advance(5000);
+  expect(String(world.call('m1', 'CLUSTER', ...args))).toBe(expected);
+});
+
 it('the shards need votes while the cluster has a node without the setting', () => {
   const shards = new Shards(3);
   const { world } = shards;
