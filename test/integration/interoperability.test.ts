@@ -105,9 +105,14 @@ describe.each(combinations)('$name', ({ servers, sentinels }) => {
       if (replica === promoted) continue;
       await waitUntil(platform, LIMIT_MS, () => followsAndHas(replica, promoted, keys));
     }
+    // The leader shows the new master here only when its next INFO has told it that the replicas follow.
+    const { masterName } = topology;
     for (const sentinel of topology.sentinels) {
-      const map = (await sentinel.call('SENTINEL', 'MASTER', topology.masterName)) as readonly unknown[];
-      expect(map.map(String)[map.map(String).indexOf('port') + 1]).toBe(String(promoted.address.port));
+      await waitUntil(platform, LIMIT_MS, async () => {
+        const map = ((await sentinel.call('SENTINEL', 'MASTER', masterName)) as unknown[]).map(String);
+        const port = map[map.indexOf('port') + 1];
+        return port === String(promoted.address.port) ? null : `SENTINEL MASTER shows the port ${port}`;
+      });
     }
   }, 180_000);
 });
