@@ -4,7 +4,7 @@
  * greatest term.
  */
 import { nextProbeMs } from '../../detection/early-failure-detection.js';
-import { isSameAddress } from '../addresses.js';
+import { bestAddress, isSameAddress } from '../addresses.js';
 import type { ElectionLoss } from '../election-outcome.js';
 import { follow } from '../master-acceptance-rules.js';
 import { allMembers, type GroupRecord, type MemberAddress } from '../membership-record.js';
@@ -125,7 +125,8 @@ export class SelfElectingPolicy extends BasePolicy {
     // If this server has voted for a candidate that failed, its connection makes the master start a later term.
     if (compareTerms(record.term, awaitsWinner ? self.promised : (self.record?.term ?? NO_TERM)) < 0) return;
     if (isLinkUp && self.masterId === master.id && masterSilentMs < electionTimeoutMs) return;
-    if (followed === null || !isSameAddress(master, followed)) follow(step, master);
+    const address = bestAddress(record, master);
+    if (followed === null || !isSameAddress(address, followed)) follow(step, address);
     // The master's machine may have restarted, and the connection to its former process may look open.
     else step.actions.push({ do: isLinkUp ? 'reconnect' : 'hurry' });
   }

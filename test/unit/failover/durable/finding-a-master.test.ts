@@ -186,6 +186,19 @@ describe('a replica', () => {
     expect(replica.actions('follow')).toMatchObject([{ master: ELSEWHERE }]);
   });
 
+  it('follows a master to its local address, if it shares the recorded one with another member', () => {
+    const replica = startReplica();
+    const members = replica.record.members.map(({ id, host, port }) => ({
+      id,
+      host: 'gateway',
+      port,
+      local: { host, port },
+    }));
+    const record = { ...replica.record, term: LATER_TERM, master: memberId(2), members };
+    replica.send({ kind: 'leader-announced', record, peerHost: 'gateway' }, { electionTimeoutMs: 1000 });
+    expect(replica.actions('follow')).toMatchObject([{ master: { host: 'other', port: 1 } }]);
+  });
+
   it('ends no election in the middle of a handshake, because a promotion would close the link', () => {
     const replica = startReplica();
     replica.send(ORDER);
