@@ -76,6 +76,10 @@ function withoutMaster(fields: Partial<ServerState>): RoutineOutcome {
   return outcome({ master: null, servers, writes: [write({ place: 'server' })] });
 }
 
+function withUnnamedMaster(fields: Partial<ServerState>): RoutineOutcome {
+  return outcome({ master: 'b', problem: 'voter-1 names a', servers: [server('b', fields)] });
+}
+
 function resync(fields: Partial<Removal & { cause: 'resync' }> = {}): Removal {
   return {
     cause: 'resync',
@@ -121,6 +125,7 @@ describe('availability', () => {
     ['leaving a server of the group alone', withStuckReplica({ refusals: ['history:unknown'] })],
     ['calling a replica stale that lacks nothing', withoutMaster({ ...stale, missingWrites: 0 })],
     ['not promoting a replica without saying why', withoutMaster({ missingWrites: 1 })],
+    ['not naming a master without saying why', withUnnamedMaster({ missingWrites: 1 })],
     [
       'not promoting a stale replica in a cluster that prefers availability',
       withoutMaster(stale),
@@ -146,6 +151,7 @@ describe('availability', () => {
       withStuckReplica({ refusals: ['history:unknown'], looksUnrelated: true }),
     ],
     ['not promoting a stale replica', withoutMaster(stale)],
+    ['not naming a stale server that has started as a master', withUnnamedMaster(stale)],
   ])('%s is allowed', (_title, guarded, setup) => {
     expect(rulesOf([guarded], [outcome()], setup)).toEqual([]);
   });

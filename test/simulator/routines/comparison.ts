@@ -76,21 +76,19 @@ export function comparableRoutines(
 function findUnavailability(setup: Setup, outcome: RoutineOutcome): string | null {
   const { master, problem, servers } = outcome;
   const prefix = 'Redis has a writable master with synchronized replicas, but with guards';
-  if (master === null) {
-    if (isRightlyWithoutMaster(setup, outcome)) return null;
-    return `${prefix} there is no master: ${servers.map(describeServer).join(', and ')}`;
-  }
+  if (isRightlyWithoutMaster(setup, outcome)) return null;
+  if (master === null) return `${prefix} there is no master: ${servers.map(describeServer).join(', and ')}`;
   if (problem !== null) return `${prefix} ${problem}`;
   const server = servers.find((each) => each.problem !== null && !isRightlyApart(setup, each));
   return server === undefined ? null : `${prefix} ${describeServer(server)}`;
 }
 
-/** Any promotion would lose writes, and each candidate is marked for that. */
-function isRightlyWithoutMaster(setup: Setup, { master, servers }: RoutineOutcome): boolean {
+/** Any promotion would lose writes, and each candidate is marked for that. One that has lost its role runs as a master that nobody names. */
+function isRightlyWithoutMaster(setup: Setup, { master, problem, servers }: RoutineOutcome): boolean {
   const isStale = ({ refusals, missingWrites }: ServerState): boolean =>
     missingWrites > 0 &&
     (refusals.includes('history:stale') || refusals.includes('replica_dataset:unsynchronised'));
-  return master === null && !setup.prefersAvailability && servers.every(isStale);
+  return (master === null || problem !== null) && !setup.prefersAvailability && servers.every(isStale);
 }
 
 /** `empty_master:refused` is no excuse, because that refusal must lapse with the window. */

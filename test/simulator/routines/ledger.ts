@@ -26,7 +26,8 @@ interface Write {
 interface RescuedFile {
   readonly sizeBytes: number;
   readonly seenAtMs: number;
-  readonly writes: ReadonlySet<Write>;
+  /** Includes keys whose writes are acknowledged only after the file was read. */
+  readonly keys: ReadonlySet<string>;
 }
 
 /** The copies on one machine. */
@@ -120,7 +121,7 @@ export class Ledger {
     const placeOf = (write: Write): WriteFate['place'] => {
       const holders = all.filter(([, { inMemory }]) => inMemory.has(write));
       if (holders.length > 0) return holders.some(([{ name }]) => name === masterName) ? 'master' : 'server';
-      return all.some(([, { files }]) => files.values().some(({ writes }) => writes.has(write)))
+      return all.some(([, { files }]) => files.values().some(({ keys }) => keys.has(write.key)))
         ? 'file'
         : 'nowhere';
     };
@@ -179,7 +180,8 @@ export class Ledger {
       const present = copies.files.get(file);
       if (present === former) continue;
       const hasNewerFile = copies.files.values().some(({ seenAtMs }) => seenAtMs > former.seenAtMs);
-      for (const write of former.writes.difference(present?.writes ?? new Set())) {
+      const removedKeys = [...former.keys.difference(present?.keys ?? new Set())];
+      for (const write of removedKeys.flatMap((key) => this.writes.get(key) ?? [])) {
         write.removal = isNewVolume
           ? { cause: 'fault', server, unreplicatedMs: 0 }
           : { cause: 'deletion', server, file, wasLostByMaster: write.wasLostByMaster, hasNewerFile };
@@ -188,8 +190,7 @@ export class Ledger {
   }
 
   private read(text: string): RescuedFile {
-    const writes = (text.match(KEYS) ?? []).flatMap((key) => this.writes.get(key) ?? []);
-    return { sizeBytes: text.length, seenAtMs: this.site.nowMs, writes: new Set(writes) };
+    return { sizeBytes: text.length, seenAtMs: this.site.nowMs, keys: new Set(text.match(KEYS)) };
   }
 
   private copiesOf(machine: Machine): Copies {
