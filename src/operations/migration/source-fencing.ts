@@ -30,7 +30,13 @@ import {
   restrictUsers,
   saveUsers,
 } from './source/read-fence.js';
-import { isRefusal, sendToEach, type ServerProblem } from './source/one-off-commands.js';
+import {
+  inSequence,
+  isRefusal,
+  sendToEach,
+  type SendToEach,
+  type ServerProblem,
+} from './source/one-off-commands.js';
 import { TargetMigrationState } from './target/target-migration-state.js';
 
 /** Replaces the id of an operation while the fence of an uncommitted cutover is being removed, so that no cutover relies on it. */
@@ -163,14 +169,10 @@ export async function setFence(
     former: JSON.stringify({ ...formerIn(state.first), ...formerSettingsOf(servers) }),
     ...changes,
   });
-  const failures = await sendToEach(source.servers, servers, (server) => fenceCommands(server, state.first));
-  if (failures.length > 0) {
-    const text = `${describeProblems(failures)} cannot be fenced.`;
-    if (failures.some(isRefusal)) refuse(`${text} Stop the writers, and add --writers-stopped.`);
-    unavailable(text);
-  }
-  const readable = await fenceReads(source, servers);
-  const unsaved = await sendToEach(source.servers, servers, saveCommands);
+  const { readable, unsaved } = await inSequence(source.servers, async (send) => {
+    await fenceWrites(send, servers, state.first);
+    return { readable: await fenceReads(send, source, servers), unsaved: await send(servers, saveCommands) };
+  });
   return {
     fenced: servers.map(({ name }) => name),
     unsaved: namesOf(unsaved),
@@ -181,11 +183,27 @@ export async function setFence(
   };
 }
 
+async function fenceWrites(
+  send: SendToEach,
+  servers: readonly SourceServer[],
+  record: MigrationRecord,
+): Promise<void> {
+  const failures = await send(servers, (server) => fenceCommands(server, record));
+  if (failures.length === 0) return;
+  const text = `${describeProblems(failures)} cannot be fenced.`;
+  if (failures.some(isRefusal)) refuse(`${text} Stop the writers, and add --writers-stopped.`);
+  unavailable(text);
+}
+
 /** Resolves to the servers that do not allow their reads to be fenced. */
-async function fenceReads(source: MigrationSide, servers: readonly SourceServer[]): Promise<SourceServer[]> {
+async function fenceReads(
+  send: SendToEach,
+  source: MigrationSide,
+  servers: readonly SourceServer[],
+): Promise<SourceServer[]> {
   let fenced = servers.filter(({ users }) => users !== null);
   for (const commandsFor of [saveUsers, restrictUsers]) {
-    const failures = await sendToEach(source.servers, fenced, commandsFor);
+    const failures = await send(fenced, commandsFor);
     if (!failures.every(isRefusal)) unavailable(`${describeProblems(failures)} cannot be fenced.`);
     fenced = fenced.filter((server) => !failures.some(({ address }) => address === server.address));
     if (fenced.length > 0) source.readAs(fenced[0].login);
@@ -215,18 +233,20 @@ export async function unfence(
   for (const server of servers.filter((each) => hasReadFence(each) && releaseOf(each.info) < 7.2))
     categories.set(server, await aclCategories(source, server));
   const allowReads = (server: SourceServer) => restoreUsers(server, categories.get(server) ?? null);
-  for (const commandsFor of [allowReads, deleteSavedUsers, allowWrites]) {
-    const failures = await sendToEach(source.servers, servers, commandsFor);
-    if (failures.length > 0) unavailable(`${describeProblems(failures)} is still fenced`);
-  }
-  source.readAs(undefined);
   // An interrupted attempt may have removed the fence without saving that.
   const changed = servers.filter(
     (server) => isFenced(server) || hasReadFence(server) || server.name in former,
   );
-  const unsaved = await sendToEach(source.servers, changed, (server) =>
-    saveCommands(server).filter(([name]) => name !== 'CONFIG' || server.info.get('config_file') !== ''),
-  );
+  const unsaved = await inSequence(source.servers, async (send) => {
+    for (const commandsFor of [allowReads, deleteSavedUsers, allowWrites]) {
+      const failures = await send(servers, commandsFor);
+      if (failures.length > 0) unavailable(`${describeProblems(failures)} is still fenced`);
+    }
+    source.readAs(undefined);
+    return await send(changed, (server) =>
+      saveCommands(server).filter(([name]) => name !== 'CONFIG' || server.info.get('config_file') !== ''),
+    );
+  });
   for (const name of namesOf(unsaved)) warnOfFence(context, name, former);
 }
 

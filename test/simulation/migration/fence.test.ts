@@ -33,6 +33,27 @@ describe('the fence', () => {
     for (const name of names) expect([call(name, 'ACL LIST'), call(name, 'GET key:1')]).toEqual([users, '1']);
   });
 
+  test.each(['cutover', 'rollback'] as const)(
+    'keeps the users of a server that restarts between the ACL commands of a %s',
+    async (step) => {
+      const { deployments, world, operator, call, run } = migration();
+      const users = call('s2', 'ACL LIST');
+      const hasBackupAndReads = (): boolean =>
+        String(call('s2', 'ACL USERS')).includes('unfenced') && call('s2', 'GET key:1') === '1';
+      await run(null, 'follow');
+      if (step === 'rollback') await run(0, 'cutover');
+      const running = operator.start(step);
+      await operator.pass(60_000, hasBackupAndReads);
+      expect(hasBackupAndReads()).toBe(true);
+      world.kill('s2');
+      deployments.startSources(['s2']);
+      await operator.finish(running);
+      expect(running.status, running.output).toBe(0);
+      if (step === 'cutover') await run(0, 'rollback');
+      expect(call('s2', 'ACL LIST')).toEqual(users);
+    },
+  );
+
   test('gives blocked consumers an error', async () => {
     const { world, run } = migration();
     const replies: string[] = [];
