@@ -10,9 +10,12 @@ needs('posix', 'loopback-addresses');
 
 const LONG = { timeout: 300_000 };
 
+/** Without a proxy the program repeats a write that is in flight at the fault. */
+const DIRECT = '--max-repeated 1';
+
 test.each([
-  ['--topology sentinel --fault restart --down-after 3s --hold 1s', true],
-  ['--topology sentinel --fault kill --engine redis', false],
+  [`--topology sentinel --fault restart --down-after 3s --hold 1s ${DIRECT}`, true],
+  [`--topology sentinel --fault kill --engine redis ${DIRECT}`, false],
   ['--topology proxy --fault pause', false],
   ['--topology cluster-proxy --fault partition-master', false],
   ['--topology serve --fault partition-master', false],
@@ -76,6 +79,7 @@ test(
   async () => {
     const { status, errors, cells } = await compareProgram([
       ...['--topology', 'cluster,guarded-sentinel', '--fault', 'kill,manual', '--max-pause', '60s'],
+      ...DIRECT.split(' '),
       ...[
         '--exec',
         `test $VEDETTE_TOPOLOGY = sentinel && ${OWN_PROGRAM}`,

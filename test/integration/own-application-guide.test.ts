@@ -60,7 +60,7 @@ test('the test for a CI passes, and writes its files', LONG, async () => {
 });
 
 test('the program is measured with its configuration', LONG, async () => {
-  expect(await run('bring-your-configuration', '--verbose')).toMatch(
+  expect(await run('bring-your-configuration', '--verbose --max-repeated 1')).toMatch(
     /^kill +pass[^]*down-after-milliseconds\s+is\s+2000[^]*redis\.conf, sentinel\.conf/m,
   );
 });
