@@ -191,9 +191,9 @@ test.each(CASES.map(([remedy, cause, failing, ...fixes]) => ({ remedy, cause, fa
     expect(before.cells[0].findings.find((each) => each.cause === cause)?.remedies, before.said).toContain(
       REMEDIES[remedy],
     );
-    // Only the proxy cures the repetition of a write that is in flight at the fault, which happens by chance.
-    const maxRepeated = remedy === 'once' || remedy === 'proxy' ? 0 : 1;
     for (const fix of fixes) {
+      // Only a proxy prevents the repetition of a write that is in flight at the fault, which happens by chance.
+      const maxRepeated = /--topology (proxy|serve)/.test(fix.flags ?? '') ? 0 : 1;
       const after = await cellsOf({ ...failing, ...fix }, `--max-pause 60s --max-repeated ${maxRepeated}`);
       expect(after.status, after.said).toBe(0);
     }
